@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError, etcdserverpb, mvccpb } from '@etcd-ts/api'
-import { runToCompletion } from '@etcd-ts/platform'
+import { type Task, runToCompletion } from '@etcd-ts/platform'
 import {
   type KvAnswer,
   type KvCall,
@@ -20,6 +20,7 @@ import {
 import type { LeaseIndex } from './lease-index.ts'
 import type { Change, OperationResult } from './results.ts'
 import type { MvccStore } from './store.ts'
+import { ColdDisk, DISK_KINDS, type DiskKind } from './testing/cold-disk.ts'
 import { TestStore, allKeys, unpacked } from './testing/test-store.ts'
 import { checkDeleteRange, checkPut, checkRange, checkTxn } from './write/checks.ts'
 
@@ -95,8 +96,25 @@ function answerOf(call: KvCall, result: OperationResult): KvResult {
   }
 }
 
+/** Runs a task and its waits. */
+async function finish<Result>(task: Task<Result>): Promise<Result> {
+  for (;;) {
+    const next = task.next()
+    if (next.done === true) return next.value
+    if (next.value !== undefined) await next.value()
+  }
+}
+
+/** Reads a range as a server does, which gives way to a task at a cold row. */
+async function readOrWait(store: MvccStore, range: etcdserverpb.RangeRequest): Promise<OperationResult> {
+  const kvs: Uint8Array[] = []
+  const ending = store.smallRange(range, Infinity, { push: (pair) => kvs.push(new Uint8Array(pair)) })
+  if (ending === undefined) return await finish(store.rangeInSteps(range))
+  return { kind: 'range', revision: store.revision, ...ending, kvs }
+}
+
 /** Does what a server does with a call: checks, then (for writes) what apply does. */
-function answer(store: MvccStore, call: KvCall): KvAnswer {
+async function answer(store: MvccStore, call: KvCall): Promise<KvAnswer> {
   // The request's bytes are overwritten once it has been applied, as those of a connection's buffer are.
   const request = Uint8Array.from(encodeCall(call))
   try {
@@ -104,7 +122,7 @@ function answer(store: MvccStore, call: KvCall): KvAnswer {
       case 'range': {
         const range = etcdserverpb.RangeRequest.decode(request)
         checkRange(range)
-        return answerOf(call, store.range(range))
+        return answerOf(call, store.mayHaveColdRows ? await readOrWait(store, range) : store.range(range))
       }
       case 'put': {
         const put = etcdserverpb.PutRequest.decode(request)
@@ -119,7 +137,7 @@ function answer(store: MvccStore, call: KvCall): KvAnswer {
       case 'txn': {
         const txn = etcdserverpb.TxnRequest.decode(request)
         runToCompletion(checkTxn(txn, TXN_OPS_MAX))
-        return answerOf(call, store.txn(txn))
+        return answerOf(call, await finish(store.txnInSteps(txn)))
       }
       case 'compact':
         void store.compact(call.revision)
@@ -133,9 +151,15 @@ function answer(store: MvccStore, call: KvCall): KvAnswer {
   }
 }
 
-async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, calls: number): Promise<void> {
+async function run(
+  scope: Parameters<typeof TestStore.open>[0],
+  seed: number,
+  calls: number,
+  kind: DiskKind,
+): Promise<void> {
+  const disk = ColdDisk.of(kind, seed)
   const leases = new TestLeases([7n, -5n])
-  const options = { leases, compactionBatchRows: 7, cacheBytes: 0 }
+  const options = { leases, compactionBatchRows: 7, cacheBytes: 0, disk }
   const opened = await TestStore.open(scope, options)
   const random = new SeededRandom(seed)
   const generator = new KvGenerator(random, { unknownSorts: true })
@@ -149,7 +173,7 @@ async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, ca
   for (let i = 0; i < calls; i++) {
     const call = generator.next(model)
     const expected = withoutOpenChoices(call, model.call(call))
-    const got = withoutOpenChoices(call, answer(opened.store, call))
+    const got = withoutOpenChoices(call, await answer(opened.store, call))
     assert.deepEqual(got, expected, `call ${i} of seed ${seed}: ${show(call)}`)
     assert.equal(opened.store.revision, model.revision)
     assert.equal(opened.store.compactedRevision, model.compactRevision)
@@ -179,7 +203,7 @@ async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, ca
       for (let next = from; next <= opened.store.revision;) {
         const [rowsMax, changesMax, bytesMax] = [30, 20, 2000].map((bound) => 1 + random.below(bound))
         const limits = { rowsMax: rowsMax!, changesMax: changesMax!, bytesMax: bytesMax! }
-        next = runToCompletion(
+        next = await finish(
           opened.store.readChanges(next, limits, isWanted, (revision, made) =>
             read.push({ revision, changes: made }),
           ),
@@ -196,17 +220,21 @@ async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, ca
       assert.deepEqual(hex(read), hex(wanted))
       changes = expected
     }
-    if (random.chance(0.003)) await opened.backend.commit()
+    if (random.chance(disk === undefined ? 0.003 : 0.3)) await opened.backend.commit()
     if (random.chance(0.001)) {
       leases.keys.clear()
       await opened.reopen()
       listen()
     }
   }
+  disk?.checkUsed()
 }
 
 for (const seed of seeds({ ci: 1, local: 1, long: 2, lowMax: 4 })) {
-  void test(`5000 random calls give what the model gives, seed ${seed}`, async (context) => {
-    await underSeed(seed, () => run(context, seed, 5000))
-  })
+  for (const kind of DISK_KINDS) {
+    const calls = kind === 'warm' ? 5000 : 1500
+    void test(`${calls} random calls give what the model gives, with ${kind} rows, seed ${seed}`, async (context) => {
+      await underSeed(seed, () => run(context, seed, calls, kind))
+    })
+  }
 }

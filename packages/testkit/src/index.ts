@@ -73,6 +73,7 @@ export { WriteLoad } from './workloads/write-load.ts'
 export { show } from './base/show.ts'
 export { type SimDiskFault, SimCrashError, SimDisk } from './sim/sim-disk.ts'
 export { SimBackendFile, simImporter } from './sim/sim-backend.ts'
+export { type SimPageCacheOptions, SimPageCache } from './sim/sim-page-cache.ts'
 export {
   type SimEnd,
   type SimFaults,

@@ -175,6 +175,10 @@ export class ClusterSimulation {
     if (this.features.has('leaderRanks')) await checkLowestRankLeads(cluster)
     history.finish()
     for (const line of cluster.journal) if (line.includes('a lower rank')) this.count('transfers for a rank')
+    for (const { prefetches, blockingReads } of cluster.pageCaches) {
+      this.count('prefetches', prefetches)
+      this.count('blocking reads', blockingReads)
+    }
     this.count('entries', history.log.lastIndex)
     this.count('crashes', cluster.counts.crashes)
     this.count('elections', cluster.counts.elections)

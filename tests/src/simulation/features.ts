@@ -1,6 +1,11 @@
 /** The features that a seed of the cluster simulation enables, and the member configuration for them. */
 import { Scheduler } from '@etcd-ts/platform'
-import { type SeededRandom, bootstrapMemberId, callFeatures } from '@etcd-ts/testkit'
+import {
+  type SeededRandom,
+  type SimPageCacheOptions,
+  bootstrapMemberId,
+  callFeatures,
+} from '@etcd-ts/testkit'
 import type { ClusterOptions } from './sim-cluster.ts'
 import { troubleFeatures } from './troubles.ts'
 
@@ -39,6 +44,8 @@ export type Feature =
   | 'prefixQuotas'
   /** Members get a random `--leader-rank` at each start. A test has to ask for it, because transfers need a long history. */
   | 'leaderRanks'
+  /** Committed rows are not in the page cache, and are evicted again after a read or a prefetch. A test has to ask for it. */
+  | 'coldRows'
 
 /** The probability that a seed enables a feature. Default: one half. */
 const CHANCES: Partial<Record<Feature, number>> = {
@@ -107,11 +114,20 @@ export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom)
       ...(features.has('leaderRanks') ? [`--leader-rank=${flagsRandom.below(3)}`] : []),
     ],
     pendingBytesMax: features.has('backlog') ? 1000 : undefined,
+    coldRows: features.has('coldRows') ? () => pageCacheOptions(flagsRandom) : undefined,
     ports: ({ starts }, { clock }) => ({
       scheduler: new Scheduler(clock, slices),
       spaceCheckMs: features.has('quota') ? 20 : undefined,
       firstRequestCounter: features.has('collidingIds') ? starts * 1_000_000 : undefined,
     }),
+  }
+}
+
+function pageCacheOptions(random: SeededRandom): SimPageCacheOptions {
+  return {
+    readMs: random.pick([0.25, 1, 3]),
+    evictionChance: random.pick([0.05, 0.3, 0.7]),
+    isOpaque: random.chance(0.2),
   }
 }
 

@@ -14,6 +14,8 @@ import {
   type SimEnd,
   type SimFaults,
   SimHost,
+  type SimPageCache,
+  type SimPageCacheOptions,
   type SimProcess,
   type SimTime,
   hexOfId,
@@ -53,6 +55,8 @@ export interface ClusterOptions {
   readonly flagsAtStart?: ((node: Node) => readonly string[]) | undefined
   /** Overrides the backlog of the backend at which apply waits. */
   readonly pendingBytesMax?: number | undefined
+  /** Makes the rows of each process cold. */
+  readonly coldRows?: (() => SimPageCacheOptions) | undefined
   readonly plant?: ClusterPlant
   /** The clock skew of every process. By default, each gets a different random one. */
   readonly time?: SimTime
@@ -88,6 +92,8 @@ export class SimCluster {
   readonly random: SeededRandom
   readonly network: WireNetwork
   readonly counts = { crashes: 0, elections: 0, snapshotsSent: 0 }
+  /** Those of all processes so far, if rows are cold. */
+  readonly pageCaches: SimPageCache[] = []
   /** One line per event. */
   readonly journal: string[] = []
   readonly nodes: Node[] = []
@@ -183,6 +189,8 @@ export class SimCluster {
         wallOffsetMs: random.chance(0.2) ? random.between(-3_600_000, 3_600_000) : 0,
       },
     )
+    const coldRows = this.#options.coldRows?.()
+    if (coldRows !== undefined) this.pageCaches.push(process.makeRowsCold(coldRows))
     node.process = process
     node.running = undefined
     node.diskFault = undefined

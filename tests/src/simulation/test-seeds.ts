@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { trace, underSeed } from '@etcd-ts/testkit'
+import { hasChosenSeed, trace, underSeed } from '@etcd-ts/testkit'
 import type { ClusterSimulation, SimulationOptions } from './cluster-simulation-run.ts'
 
 type Options = Pick<SimulationOptions, 'trace' | 'moreFeatures'>
@@ -24,11 +24,13 @@ function messagesOf(error: unknown): string[] {
   return error instanceof Error ? [error.message, ...messagesOf(error.cause)] : []
 }
 
+/** @param expected the counts that the seeds together must raise, unless they were chosen by hand */
 export function testSeeds(
   what: string,
   tried: readonly number[],
   Simulation: Constructor,
   options: Options = {},
+  expected: readonly string[] = [],
 ): void {
   void test(`${tried.length} ${what} in trouble give the responses of the model, for each seed`, async (context) => {
     const total = new Map<string, number>()
@@ -45,6 +47,7 @@ export function testSeeds(
     }
     context.diagnostic(JSON.stringify(Object.fromEntries([...total].sort(([a], [b]) => a.localeCompare(b)))))
     assert.ok(failed.length === 0, `${failed.length} of ${tried.length} seeds fail: ${failed.join(',')}`)
+    for (const name of hasChosenSeed ? [] : expected) assert.ok(total.get(name), `there were no ${name}`)
   })
 
   void test('the same seed gives the same history', async () => {

@@ -7,6 +7,7 @@ import { SeededRandom, seeds, underSeed } from '@etcd-ts/testkit'
 import type { RangeResult } from '../results.ts'
 import type { PackedPairs } from '../rows/packed-pairs.ts'
 import type { MvccStore } from '../store.ts'
+import { ColdDisk, DISK_KINDS, type DiskKind } from '../testing/cold-disk.ts'
 import {
   TestStore,
   deleteRequest,
@@ -45,10 +46,17 @@ function randomRange(random: SeededRandom, store: MvccStore): etcdserverpb.Range
 }
 
 /** Changes a few dozen keys, and compacts, between any two steps of reads. Each has to give what it would have given at once. */
-async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, rounds: number): Promise<void> {
+async function run(
+  scope: Parameters<typeof TestStore.open>[0],
+  seed: number,
+  rounds: number,
+  kind: DiskKind,
+): Promise<void> {
+  const disk = ColdDisk.of(kind, seed)
+  const parked = new Set<LongRange>()
   const random = new SeededRandom(seed)
-  const options = { rowsPerStep: random.pick([1, 3, 128]), compactionBatchRows: 5 }
-  const { store } = await TestStore.open(scope, options)
+  const options = { rowsPerStep: random.pick([1, 3, 128]), compactionBatchRows: 5, disk }
+  const { store, backend } = await TestStore.open(scope, options)
   let reads: { readonly steps: LongRange; readonly expected: unknown; readonly text: string }[] = []
   for (let i = 0; i < rounds; i++) {
     const key = `k${random.below(90)}`
@@ -60,6 +68,7 @@ async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, ro
       void store.compact(BigInt(revision)).catch(() => undefined)
     }
     if (random.chance(0.3)) await turn()
+    if (disk !== undefined && random.chance(0.2)) await backend.commit()
     if (random.chance(0.3)) {
       const request = randomRange(random, store)
       const { kvs, ...result } = store.range(request)
@@ -71,13 +80,20 @@ async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, ro
       // The read begins with its first step.
     }
     reads = reads.filter(({ steps, expected, text }) => {
+      if (parked.has(steps)) return true
       const next = steps.next()
-      if (next.done !== true) return true
+      if (next.done !== true) {
+        if (next.value === undefined) return true
+        parked.add(steps)
+        void next.value().then(() => parked.delete(steps))
+        return true
+      }
       assert.deepEqual(plain(next.value), expected, text)
       return false
     })
   }
   for (const { steps } of reads) runToCompletion(steps)
+  disk?.checkUsed()
 }
 
 const texts = (_: string, value: unknown): unknown =>
@@ -89,9 +105,11 @@ const texts = (_: string, value: unknown): unknown =>
 
 void describe('a range in steps', () => {
   for (const seed of seeds({ ci: 6, local: 4, lowMax: 12 })) {
-    void test(`gives what it would give at once, whatever comes in between, seed ${seed}`, async (context) => {
-      await underSeed(seed, () => run(context, seed, 3000))
-    })
+    for (const kind of DISK_KINDS) {
+      void test(`gives what it would give at once, whatever comes in between, with ${kind} rows, seed ${seed}`, async (context) => {
+        await underSeed(seed, () => run(context, seed, kind === 'warm' ? 3000 : 1000, kind))
+      })
+    }
   }
 
   void test('a compaction removes nothing that a read may still need, and new reads are refused', async (t) => {

@@ -5,30 +5,46 @@ import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { ApiError, type ErrorReason, etcdserverpb } from '@etcd-ts/api'
 import { type Backend, bucketNames, importBbolt, openLmdbBackend } from '@etcd-ts/backend'
-import { Scheduler, type SchedulerOptions, systemClock } from '@etcd-ts/platform'
-import { type Scope, SeededRandom, freeAfter, makeTempDir } from '@etcd-ts/testkit'
+import { Scheduler, type SchedulerOptions, systemClock, systemDisk } from '@etcd-ts/platform'
+import { type Scope, SeededRandom, SimBackendFile, freeAfter, makeTempDir } from '@etcd-ts/testkit'
 import type { Pairs } from '../results.ts'
 import { PackedPairs } from '../rows/packed-pairs.ts'
 import type { MvccStoreOptions } from '../store-options.ts'
 import { MvccStore } from '../store.ts'
+import type { ColdDisk } from './cold-disk.ts'
 
 const rethrow = (error: unknown): never => {
   throw error
 }
 
-type TestStoreOptions = Partial<MvccStoreOptions> & SchedulerOptions
+type TestStoreOptions = Partial<MvccStoreOptions> &
+  SchedulerOptions & {
+    /** Replaces LMDB with a simulated data file whose rows are cold. */
+    readonly disk?: ColdDisk | undefined
+  }
 
 /** A store that can be closed and reopened in the same directory. */
 export class TestStore {
   readonly path: string
   readonly #options: TestStoreOptions
+  readonly #simulated = new SimBackendFile()
   backend: Backend
   store!: MvccStore
 
   private constructor(path: string, options: TestStoreOptions) {
     this.path = path
     this.#options = options
-    this.backend = openBackend(path)
+    this.backend = this.#openBackend()
+  }
+
+  get isCold(): boolean {
+    return this.#options.disk !== undefined
+  }
+
+  #openBackend(): Backend {
+    const { disk } = this.#options
+    if (disk === undefined) return openBackend(this.path)
+    return this.#simulated.open({ clock: systemClock, onWriteFailed: rethrow }, systemDisk, disk.cache)
   }
 
   static async open(scope: Scope, options: TestStoreOptions = {}): Promise<TestStore> {
@@ -49,7 +65,7 @@ export class TestStore {
   async #openStore(): Promise<void> {
     this.store = await MvccStore.open({
       backend: this.backend,
-      clock: systemClock,
+      clock: this.#options.disk?.clock ?? systemClock,
       random: new SeededRandom(1),
       scheduler: new Scheduler(this.#options.clock ?? systemClock, this.#options),
       compactionPauseMs: 0,
@@ -66,7 +82,7 @@ export class TestStore {
   /** Reopens the store after a clean shutdown. */
   async reopen(): Promise<void> {
     await this.close()
-    this.backend = openBackend(this.path)
+    this.backend = this.#openBackend()
     await this.#openStore()
   }
 
@@ -80,7 +96,7 @@ export class TestStore {
   async kill(): Promise<void> {
     await this.store.close()
     await this.backend.abandon()
-    this.backend = openBackend(this.path)
+    this.backend = this.#openBackend()
     await this.#openStore()
   }
 }

@@ -11,6 +11,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { setImmediate as nextIteration } from 'node:timers/promises'
 import { mvccpb } from '@etcd-ts/api'
 import { importBbolt } from '@etcd-ts/backend'
 import { Scheduler, type Task, runToCompletion } from '@etcd-ts/platform'
@@ -24,6 +25,7 @@ import {
   underSeed,
 } from '@etcd-ts/testkit'
 import type { MvccStore } from '../store.ts'
+import { ColdDisk, DISK_KINDS } from '../testing/cold-disk.ts'
 import {
   TestStore,
   bytes,
@@ -43,7 +45,15 @@ const STEPS = 2000
 const MANY_KEYS = Array.from({ length: 270 }, (_, i) => `m${String(i).padStart(3, '0')}`)
 
 /** How often the runs came across the rare cases. */
-const counts = { compactedAway: 0, lateRows: 0, sentAfterCompaction: 0 }
+const counts = {
+  compactedAway: 0,
+  lateRows: 0,
+  sentAfterCompaction: 0,
+  coldLive: 0,
+  coldNew: 0,
+  coldCancelled: 0,
+  coldAtCompaction: 0,
+}
 
 /** A pair as text, without its lease. */
 function pairOf({ key, value, createRevision, modRevision, version }: mvccpb.KeyValue): string {
@@ -260,7 +270,7 @@ class TestReceiver extends WatchReceiver {
 class Run {
   readonly random: SeededRandom
   readonly history = new History()
-  readonly clock = new TurnClock()
+  readonly clock: TurnClock
   readonly #scope: Scope
   readonly #opened: TestStore
   readonly #hub: WatchHub
@@ -269,7 +279,8 @@ class Run {
   #largeChange: Task<void> | undefined
   #compacting = 0
 
-  constructor(scope: Scope, opened: TestStore, random: SeededRandom, rowsPerStep: number) {
+  constructor(scope: Scope, opened: TestStore, clock: TurnClock, random: SeededRandom, rowsPerStep: number) {
+    this.clock = clock
     this.#scope = scope
     this.#opened = opened
     this.random = random
@@ -289,16 +300,30 @@ class Run {
 
   close(receiver: TestReceiver): void {
     receiver.isClosed = true
-    for (const watcher of receiver.watchers) this.#hub.remove(watcher)
+    for (const watcher of receiver.watchers) this.#cancel(watcher)
     this.#receivers = this.#receivers.filter((other) => other !== receiver)
+  }
+
+  #cancel(watcher: TestWatcher): void {
+    if (watcher.coldTasks > 0) counts.coldCancelled++
+    this.#hub.remove(watcher)
   }
 
   /** @param installs whether the store is replaced in this step */
   async step(installs: boolean): Promise<void> {
     await (installs ? this.#install() : this.#doSomething())
     this.store.checkInvariants()
-    for (const { watchers, fullMs } of this.#receivers)
-      for (const watcher of watchers) if (watcher.state === 'synced') watcher.syncedAtFullMs = fullMs
+    // Only committed rows can be cold.
+    if (this.#opened.isCold && this.random.chance(0.3)) await this.#opened.backend.commit()
+    for (const { watchers, fullMs } of this.#receivers) {
+      for (const watcher of watchers) {
+        if (watcher.state === 'synced') watcher.syncedAtFullMs = fullMs
+        if (watcher.coldTasks === 0) continue
+        if (watcher.graceMs > 0) counts.coldLive++
+        if (watcher.coldTries > 0) counts.coldNew++
+        if (this.#compacting > 0) counts.coldAtCompaction++
+      }
+    }
   }
 
   async #doSomething(): Promise<void> {
@@ -319,7 +344,7 @@ class Run {
       case 3: {
         const receiver = this.#someReceiver()
         const [watcher] = receiver?.watchers.splice(random.below(receiver.watchers.length), 1) ?? []
-        if (watcher !== undefined) this.#hub.remove(watcher)
+        if (watcher !== undefined) this.#cancel(watcher)
         return
       }
       case 4:
@@ -339,7 +364,7 @@ class Run {
       case 12:
         this.#checkCurrent()
         // Compactions go on in the background.
-        await new Promise((resolve) => setImmediate(resolve))
+        await nextIteration()
         return
       case 13:
         clock.lookMs = random.chance(0.5) ? 0 : random.below(5)
@@ -459,17 +484,23 @@ class Run {
     await store.install(await carry(this.#scope, ahead), () => this.#hub.storeReplaced())
   }
 
+  /** Runs an iteration, after the promise callbacks of the one before. @returns whether there was anything to run */
+  async #turn(): Promise<boolean> {
+    await nextIteration()
+    return this.clock.turn()
+  }
+
   /** Compactions end, whoever does not read. Then everybody reads all there is. */
   async finish(): Promise<void> {
     this.#endLargeChange()
     await this.#opened.backend.commit() // the rows of large deletions
-    await eventually('the end of the compactions', 60_000, () => {
-      while (this.clock.turn());
+    await eventually('the end of the compactions', 60_000, async () => {
+      while (await this.#turn());
       this.clock.advance(GRACE_MS)
-      return Promise.resolve(this.#compacting === 0 || undefined)
+      return this.#compacting === 0 || undefined
     })
     for (let isBusy = true; isBusy;) {
-      isBusy = this.clock.turn()
+      isBusy = await this.#turn()
       for (const receiver of this.#receivers) {
         isBusy ||= receiver.isAsleep
         this.#wake(receiver)
@@ -509,16 +540,21 @@ async function carry(scope: Scope, from: TestStore): Promise<string> {
 }
 
 for (const seed of seeds({ ci: 2, local: 2 })) {
-  void test(`watchers get what happened, seed ${seed}`, async (context) => {
-    const rowsPerStep = seed % 2 === 0 ? 1 : 6
-    const opened = await TestStore.open(context, { compactionBatchRows: 100, rowsPerStep })
-    const run = new Run(context, opened, new SeededRandom(seed), rowsPerStep)
-    await underSeed(seed, async () => {
-      const installAt = run.random.below(STEPS)
-      for (let i = 0; i < STEPS; i++) await run.step(i === installAt)
-      await run.finish()
+  for (const kind of DISK_KINDS) {
+    void test(`watchers get what happened, with ${kind} rows, seed ${seed}`, async (context) => {
+      const clock = new TurnClock()
+      const disk = ColdDisk.of(kind, seed, () => new Promise<void>((resolve) => clock.soon(resolve)))
+      const rowsPerStep = seed % 2 === 0 ? 1 : 6
+      const opened = await TestStore.open(context, { compactionBatchRows: 100, rowsPerStep, disk })
+      const run = new Run(context, opened, clock, new SeededRandom(seed), rowsPerStep)
+      await underSeed(seed, async () => {
+        const installAt = run.random.below(STEPS)
+        for (let i = 0; i < STEPS; i++) await run.step(i === installAt)
+        await run.finish()
+        disk?.checkUsed()
+      })
     })
-  })
+  }
 }
 
 void test('the runs had everything in them', { skip: hasChosenSeed }, () => {

@@ -23,6 +23,7 @@ import {
 import type { Clock, Disk, Random } from '@etcd-ts/platform'
 import { rowsOfDataFile } from './lmdb-rows.ts'
 import { SimCrashError, type SimDisk } from './sim-disk.ts'
+import type { SimPageCache } from './sim-page-cache.ts'
 
 /** An operation on the data file, as passed to fault injection. */
 export interface SimBackendCall {
@@ -116,12 +117,20 @@ export class SimBackendFile {
     this.#faultFor = faultFor
   }
 
-  /** Opens the backend of this process. Replacements of its rows are on `disk`, as `simImporter` leaves them. */
-  open(options: BufferedBackendOptions & Partial<LmdbBackendOptions>, disk?: SimDisk): Backend {
+  /**
+   * Opens the backend of this process. Replacements of its rows are on `disk`, as an importer leaves them.
+   *
+   * @param cache makes the rows of the bucket `key` cold. Without it, no read waits
+   */
+  open(
+    options: BufferedBackendOptions & Partial<LmdbBackendOptions>,
+    disk?: Disk,
+    cache?: SimPageCache,
+  ): Backend {
     this.#call('open')
-    if (this.#file.wasCorrupted) this.#adoptRepair(disk!, options.path!)
+    if (this.#file.wasCorrupted) this.#adoptRepair(disk as SimDisk, options.path!)
     for (const row of tableOf(this.#file.durable, 'key')) if (row.corruption === 'page') verified(row)
-    return new BufferedBackend(this.#openStore(disk, options.onCorrupt), options)
+    return new BufferedBackend(this.#openStore(disk, options.onCorrupt, cache), options)
   }
 
   /** Corrupts a revision of a key, if there is one. */
@@ -172,22 +181,30 @@ export class SimBackendFile {
     return new SimBackendFile(this.#options, this.#file)
   }
 
-  #openStore(disk: Disk | undefined, onCorrupt: OnCorrupt): RowStore {
+  #openStore(disk: Disk | undefined, onCorrupt: OnCorrupt, cache: SimPageCache | undefined): RowStore {
     const file = this.#file
     let tables = file.durable
-    const reader = (of: () => SimTables): StoreReader => ({
+    const read = (bucket: Bucket, row: SimRow, through: SimPageCache | undefined): SimRow => {
+      if (bucket === 'key') through?.read(row)
+      return verified(row, onCorrupt)
+    }
+    const reader = (of: () => SimTables, through?: SimPageCache): StoreReader => ({
       peek: (bucket, key) => {
         this.#checkAlive()
         const row = findRow(tableOf(of(), bucket), key)
-        return row && verified(row, onCorrupt).value
+        return row && read(bucket, row, through).value
       },
       scan: (bucket, from, to, visit) => {
         this.#checkAlive()
-        scanTable(tableOf(of(), bucket), from, to, visit, onCorrupt)
+        scanTable(tableOf(of(), bucket), from, to, visit, (row) => read(bucket, row, through))
       },
     })
     return {
-      ...reader(() => tables),
+      ...reader(() => tables, cache),
+      pageCache: cache?.of((key) => {
+        const table = tableOf(tables, 'key')
+        return findRow(table, key) ?? findRow(table, key.subarray(0, -1))
+      }),
       commit: async (batch) => {
         const next = withBatch(tables, batch)
         const fault = this.#call('commit', next)
@@ -385,11 +402,11 @@ function scanTable(
   from: Uint8Array,
   to: Uint8Array | undefined,
   visit: RowVisitor,
-  onCorrupt?: OnCorrupt,
+  read: (row: SimRow) => SimRow = verified,
 ): void {
   const end = to === undefined ? table.length : lowerBound(table, orderOf(to))
   for (let at = lowerBound(table, orderOf(from)); at < end; at++) {
-    const { key, value } = verified(table[at]!, onCorrupt)
+    const { key, value } = read(table[at]!)
     if (!visit(key, value)) return
   }
 }

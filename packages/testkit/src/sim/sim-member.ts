@@ -3,6 +3,7 @@ import { type Clock, type Disk, Scheduler, type Random, SimClock, type Timer } f
 import type { SeededRandom } from '../base/seeded-random.ts'
 import { type SimBackendFault, SimBackendFile, simImporter } from './sim-backend.ts'
 import { SimDisk, type SimDiskFault } from './sim-disk.ts'
+import { SimPageCache, type SimPageCacheOptions } from './sim-page-cache.ts'
 
 /** An I/O call, to the disk or to the backend's data file. */
 export interface SimIoCall {
@@ -146,6 +147,10 @@ export class SimProcess {
    * task.
    */
   turnMsMax = 0
+  /** Set by `makeRowsCold`. */
+  pageCache: SimPageCache | undefined
+  /** The longest time for which reads of cold rows have blocked the thread without a break. */
+  blockedMsMax = 0
   readonly #host: SimHost
   readonly #disk: SimDisk
   readonly #backend: SimBackendFile
@@ -157,6 +162,10 @@ export class SimProcess {
   #isPaused = false
   /** The callbacks that are deferred until the process resumes. */
   #held: (() => void)[] = []
+  /** The host's time at which the reads that block the thread end. */
+  #blockedUntilMs = 0
+  /** The callbacks that wait for that, in order. */
+  readonly #blocked: (() => void)[] = []
   #unwatched = false
 
   constructor(
@@ -177,6 +186,7 @@ export class SimProcess {
     this.importBackend = simImporter(disk)
     this.clock = new ProcessClock(host.clock, time, {
       whenAwake: (run) => this.whenAwake(run),
+      blockedMs: () => this.#blockedMs(),
       turnMs: () => (this.turnMsMax === 0 ? 0 : this.turnMsMax * random.fraction()),
     })
     this.scheduler = new Scheduler(this.clock, { sliceMs: 0, inlineRows: 0, rowsPerStep: 1 })
@@ -202,7 +212,32 @@ export class SimProcess {
   }
 
   openBackend(options: BufferedBackendOptions): Backend {
-    return this.#backend.open(options, this.#disk)
+    return this.#backend.open(options, this.#disk, this.pageCache)
+  }
+
+  /** Applies to the backends that are opened from now on. */
+  makeRowsCold(options: SimPageCacheOptions): SimPageCache {
+    return (this.pageCache = new SimPageCache(options, this.#random.fork(), {
+      block: (ms) => {
+        this.#blockedUntilMs = this.#host.clock.monotonicMs() + this.#blockedMs() + ms
+        this.blockedMsMax = Math.max(this.blockedMsMax, this.#blockedMs())
+      },
+      sleep: (ms) => this.clock.sleep(ms),
+    }))
+  }
+
+  /** Synchronous code cannot advance the host's clock. So the process's clock runs ahead, and the process waits for the host's. */
+  #blockedMs(): number {
+    return Math.max(0, this.#blockedUntilMs - this.#host.clock.monotonicMs())
+  }
+
+  #unblockNext(): void {
+    this.#host.clock.setTimer(this.#blockedMs(), () => {
+      if (this.#blockedMs() > 0) return this.#unblockNext()
+      const run = this.#blocked.shift()!
+      if (this.#blocked.length > 0) this.#unblockNext()
+      this.#unlessPaused(run)
+    })
   }
 
   /** Crashes the process during its `call`-th I/O call (1-based). */
@@ -234,8 +269,13 @@ export class SimProcess {
     for (const run of held) this.#host.clock.soon(() => this.whenAwake(run))
   }
 
-  /** Calls `run` now, or on resume if the process is paused. Never calls it if the process is dead. */
+  /** Calls `run` now, or once the process is neither blocked nor paused. Never calls it if the process is dead. */
   whenAwake(run: () => void): void {
+    if (this.#blocked.length === 0 && this.#blockedMs() === 0) this.#unlessPaused(run)
+    else if (this.#blocked.push(run) === 1) this.#unblockNext()
+  }
+
+  #unlessPaused(run: () => void): void {
     if (!this.#isAlive) return
     if (this.#isPaused) this.#held.push(run)
     else run()
@@ -302,6 +342,8 @@ export class SimProcess {
 /** When a process gets to run. */
 interface Cpu {
   whenAwake(run: () => void): void
+  /** How much longer the thread is blocked. */
+  blockedMs(): number
   /** The duration of the next event-loop iteration. */
   turnMs(): number
 }
@@ -327,7 +369,7 @@ class ProcessClock implements Clock {
   }
 
   monotonicMs(): number {
-    return this.#clock.monotonicMs() * this.#speed
+    return (this.#clock.monotonicMs() + this.#cpu.blockedMs()) * this.#speed
   }
 
   setTimer(delayMs: number, run: () => void): Timer {
