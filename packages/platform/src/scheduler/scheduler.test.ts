@@ -6,7 +6,7 @@ import { type Clock, systemClock } from '../clock.ts'
 import { Condition } from './condition.ts'
 import type { SchedulerOptions } from './limits.ts'
 import { type Priority, Scheduler } from './scheduler.ts'
-import { type Task, runToCompletion } from './task.ts'
+import { type Task, type TaskSignal, runToCompletion } from './task.ts'
 
 /** A scheduler on the real event loop, with a clock that only the steps of `count` advance, by 1 ms each. */
 function setUp(options: SchedulerOptions = {}) {
@@ -210,4 +210,63 @@ void test('a condition wakes its waiters when it is notified or their signal abo
   condition.notify()
   await woken
   assert.equal(getEventListeners(kept.signal, 'abort').length, 0)
+})
+
+/** A task that logs `w` before and after a wait, which the test settles. */
+function waitingTask(log: string[]) {
+  const wait = {
+    signals: [] as (TaskSignal | undefined)[],
+    resolve: (): void => assert.fail('the wait has not begun'),
+    reject: (_: Error): void => assert.fail('the wait has not begun'),
+  }
+  function* task(): Task<string> {
+    try {
+      log.push('w')
+      yield (signal) => {
+        wait.signals.push(signal)
+        return new Promise((resolve, reject) => Object.assign(wait, { resolve, reject }))
+      }
+      log.push('w')
+      return 'done'
+    } finally {
+      log.push('f')
+    }
+  }
+  return { wait, task: task() }
+}
+
+for (const outcome of ['resolve', 'reject'] as const) {
+  void test(`a task that waits lets others run, and goes on once its wait ${outcome}s`, async () => {
+    const { scheduler, log, run } = setUp()
+    const { wait, task } = waitingTask(log)
+    const result = scheduler.run(task, { priority: 'raft' })
+    await run('a', 5, 'background')
+    assert.equal(log.join(''), 'waaaaa')
+    wait[outcome](new Error('only a hint'))
+    assert.equal(await result, 'done')
+    assert.equal(wait.signals.length, 1)
+  })
+}
+
+void test('a wait gets the signal of its task, which after an abort runs only its finally blocks', async () => {
+  const { scheduler, log, run } = setUp()
+  const { wait, task } = waitingTask(log)
+  const controller = new AbortController()
+  const result = scheduler.run(task, { priority: 'request', signal: controller.signal })
+  await run('a', 1)
+  assert.equal(wait.signals[0], controller.signal)
+  controller.abort(new Error('gone'))
+  wait.resolve()
+  await assert.rejects(result, { message: 'gone' })
+  assert.equal(log.join(''), 'waf')
+})
+
+void test('a synchronous run stops at a wait or ignores it, and never starts it', () => {
+  const { scheduler, log } = setUp()
+  const [inline, sliced, whole] = [waitingTask(log), waitingTask(log), waitingTask(log)]
+  assert.equal(scheduler.runInline(inline.task), undefined)
+  assert.equal(scheduler.runSlice(sliced.task), undefined)
+  assert.equal(log.join(''), 'ww')
+  assert.equal(runToCompletion(whole.task), 'done')
+  for (const { wait } of [inline, sliced, whole]) assert.deepEqual(wait.signals, [])
 })
