@@ -13,6 +13,8 @@ import type { Node } from './sim-node.ts'
 
 /** Longer than a member's own timeouts. */
 const DEADLINE_MS = 15_000
+/** As in the Go client of etcd. */
+const RECEIVE_BYTES_MAX = 2 ** 31 - 1
 /** The windows with which the Go client starts. */
 const WINDOWS = { streamWindowBytes: 65_536, connectionWindowBytes: 65_536, sweepIntervalMs: 1000 }
 
@@ -28,7 +30,13 @@ export class WireClient implements Transport {
     this.node = node
     this.user = user
     const connect = () => (this.socket = dial()).asSocket
-    this.grpc = new GrpcClient({ authority: node.name, clock, connect, limits: WINDOWS })
+    this.grpc = new GrpcClient({
+      authority: node.name,
+      clock,
+      connect,
+      limits: WINDOWS,
+      maxRecvMessageBytes: RECEIVE_BYTES_MAX,
+    })
   }
 
   unary(path: string, request: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
