@@ -105,18 +105,14 @@ void describe('a cold data file', { skip: whyNotCold() }, () => {
     })
   }
 
-  void test('a row that does not exist counts as cached once the leaf that would hold it is', async (t) => {
-    const { backend, cache } = await openCold(
+  void test('a row that does not exist counts as cached once its leaf is, unlike the long values there', async (t) => {
+    const { cache } = await openCold(
       t,
-      longRows().filter((_, i) => i !== 0 && i !== 300),
+      rowsOf(30, 400_000).filter((_, i) => i % 3 !== 0),
     )
-    backend.put('key', keyOf(1000), new Uint8Array(20_000)) // not committed
-    const missing = [0, 300, 999, 1000].map(lookupOf)
-    await cache.prefetch(missing)
-    assert.deepEqual(
-      missing.filter((key) => !cache.has(key)).map((key) => Buffer.from(key).toString()),
-      [],
-    )
+    await cache.prefetch([lookupOf(15)])
+    for (let i = 0; i <= 33; i += 3) assert.ok(cache.has(lookupOf(i)), `row ${i}`)
+    assert.ok([2, 14, 29].some((i) => !cache.has(lookupOf(i))))
   })
 
   void test('an empty table has nothing to prefetch', async (t) => {
