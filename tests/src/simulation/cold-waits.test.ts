@@ -172,5 +172,5 @@ void test('a new watcher whose few events are compacted while it waits for the d
   await untilPrefetches(member, 1)
   await member.call(Compact, { revision: BigInt(revision), physical: true })
   await member.cluster.until('a response', () => responses.length > 1)
-  assert.deepEqual([responses[1]!.events, Number(responses[1]!.compactRevision)], [[], revision])
+  assert.deepEqual([responses[1]!.events, responses[1]!.compactRevision], [[], revision])
 })

@@ -217,7 +217,7 @@ function waitingTask(log: string[]) {
   const wait = {
     signals: [] as (TaskSignal | undefined)[],
     resolve: (): void => assert.fail('the wait has not begun'),
-    reject: (_: Error): void => assert.fail('the wait has not begun'),
+    reject: (_error: Error): void => assert.fail('the wait has not begun'),
   }
   function* task(): Task<string> {
     try {
