@@ -120,6 +120,16 @@ const waiting: readonly Case[] = [
   { name: 'a RangeStream at an old revision', run: stream({ ...all, revision: OLD_REVISION }) },
   { name: 'a range in parts', run: rangeInParts, sendsInParts: true },
   {
+    name: 'a range in parts, sorted by value',
+    run: range({ ...all, sortTarget: SortTarget.VALUE }),
+    sendsInParts: true,
+  },
+  {
+    name: 'a range in parts, with a filter by create revision at an old revision',
+    run: range({ ...all, minCreateRevision: 1n, revision: OLD_REVISION_IN_PARTS }),
+    sendsInParts: true,
+  },
+  {
     name: 'a read-only txn of gets',
     run: txn(Array.from({ length: 20 }, (_, i) => rangeOp({ key: keyOf(i) }))),
   },
@@ -168,9 +178,15 @@ const waiting: readonly Case[] = [
   },
 ]
 
-/** These block the thread for each cold row. */
-const exceptions: readonly Case[] = [
-  // Apply does not wait, because all later entries would queue behind the reads of clients.
+const manyPuts = Array.from({ length: 50 }, (_, i) => ({ key: keyOf(i), value, prevKv: true }))
+
+/** Apply reads cold rows itself, because all later entries would queue behind the reads of clients. */
+const writes: readonly Case[] = [
+  {
+    name: 'a burst of puts with prev_kv',
+    run: (member) => Promise.all(manyPuts.map((request) => member.call(Put, request))),
+  },
+  { name: 'a txn of puts with prev_kv', run: txn(manyPuts.slice(0, 10).map(putOp)) },
   { name: 'the prev_kv of a put', run: put({ ...one, value, prevKv: true }) },
   { name: 'a put with ignore_value', run: put({ ...one, ignoreValue: true }) },
   { name: 'a put with ignore_lease', run: put({ ...one, value, ignoreLease: true }) },
@@ -195,23 +211,16 @@ const exceptions: readonly Case[] = [
       },
     ]),
   },
+]
+
+/** These block the thread for each cold row. */
+const exceptions: readonly Case[] = [
   // The first row of a replay is not known if its revision has none.
   { name: 'the first row of a replay from revision 1', run: watch({ ...all, startRevision: 1n }, 2 * KEYS) },
   // It reads the first key synchronously.
   {
     name: 'a health check',
     run: ({ cluster, node }) => cluster.settle('the probe', cluster.network.probes.get(node, '/health')),
-  },
-  // The length of the response is measured first, which takes the create revisions of old rows, or the values.
-  {
-    name: 'a range in parts, sorted by value',
-    run: range({ ...all, sortTarget: SortTarget.VALUE }),
-    sendsInParts: true,
-  },
-  {
-    name: 'a range in parts, with a filter by create revision at an old revision',
-    run: range({ ...all, minCreateRevision: 1n, revision: OLD_REVISION_IN_PARTS }),
-    sendsInParts: true,
   },
   // LMDB's scans read ahead instead, which the simulation does not model.
   { name: 'HashKV', run: (member) => member.call(HashKV, {}) },
@@ -234,6 +243,16 @@ for (const { name, run, sendsInParts, readsNoRows = false } of waiting) {
     assert.deepEqual(await run(aware), expected)
     assert.equal(aware.node.process!.blockedMsMax, 0)
     assert.equal(aware.cache.prefetches === 0, readsNoRows)
+  })
+}
+
+for (const { name, run } of writes) {
+  void test(`${name} is an exception, and blocks the thread for one read at a time`, async (t) => {
+    const expected = await run(await ColdMember.start(t, { readMs: 0 }))
+    const member = await ColdMember.start(t)
+    await member.noticeColdRows()
+    assert.deepEqual(await run(member), expected)
+    assert.equal(Math.round(member.node.process!.blockedMsMax), READ_MS)
   })
 }
 
