@@ -39,6 +39,7 @@ import {
   sendSmallRange,
 } from './read/range.ts'
 import { type PrefixCost, prefixCostOf } from './read/prefix-cost.ts'
+import { prefetchRange, startsCold } from './read/prefetch-range.ts'
 import { RangeCursor } from './read/range-cursor.ts'
 import { readSizes } from './read/sizes.ts'
 import type {
@@ -324,6 +325,12 @@ export class MvccStore {
   /** Whether reads have lately waited for the disk, so that even a small one may have to be a task. */
   get mayHaveColdRows(): boolean {
     return this.#rows.cold.areLikely
+  }
+
+  /** @returns undefined unless the range starts with cold rows. Otherwise a task that prefetches a few MiB of it, and never throws */
+  prefetchRange(request: etcdserverpb.RangeRequest): Task<void> | undefined {
+    const view = [request, this.#rows, this.#revision] as const
+    return startsCold(...view) ? prefetchRange(...view) : undefined
   }
 
   rangeBytes(request: etcdserverpb.RangeRequest): number {

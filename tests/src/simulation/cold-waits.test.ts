@@ -19,6 +19,8 @@ const { Watch } = etcdserverpb.WatchService
 const STALL_MS = 5000
 /** A prefetch that outlasts its test. */
 const FOREVER_MS = 1e9
+/** The other cold ranges wait for these. */
+const RANGES_PREFETCHING = 4
 const all = firstKeys(KEYS)
 
 async function startStalled(
@@ -72,14 +74,62 @@ void test('a hot get, a hot txn and a put do not wait for cold gets and lists', 
   const cold = Array.from({ length: 40 }, (_, i) =>
     member.send(Range, i % 2 === 0 ? { key: keyOf(i) } : firstKeys(100 + i)),
   )
-  await untilPrefetches(member, cold.length)
+  await untilPrefetches(member, cold.length / 2 + RANGES_PREFETCHING)
   assert.deepEqual(await member.call(Range, hot), [expected])
   await member.call(Txn, { success: [{ request: { case: 'requestRange', value: hot } }] })
   await member.call(Put, hot)
   assert.ok(cold.every(({ isDone }) => !isDone))
 })
 
-const old = { ...all, revision: OLD_REVISION }
+void test('cold gets and lists reserve no memory while their first rows are prefetched, and end with their calls', async (t) => {
+  const member = await startStalled(t, STALL_MS)
+  const cold = Array.from({ length: 200 }, (_, i) =>
+    member.send(Range, i < 20 ? firstKeys(100 + i) : { key: keyOf(i) }),
+  )
+  await member.cluster.pass(STALL_MS / 2)
+  const { prefetches } = member.cache
+  assert.ok(prefetches > 0 && prefetches < cold.length / 2)
+  assert.equal(member.node.parts.responseBudget.countedBytes, 0)
+  for (const { stream } of cold) stream.cancel()
+  await member.cluster.pass(3 * STALL_MS)
+  assert.equal(member.cache.prefetches, prefetches)
+})
+
+/** More events than the index serves to a new watcher. */
+const HOT_EVENTS = 600
+
+/** Gives a key a cached history, whose first `prev_kv` is cold. Every later prefetch stalls. @returns the request that replays it */
+async function stallAfterHotHistory(member: ColdMember): Promise<etcdserverpb.WatchCreateRequestInit> {
+  const request = { key: keyOf(150), startRevision: BigInt(member.node.parts.store.revision + 1) }
+  await Promise.all(Array.from({ length: HOT_EVENTS }, () => member.call(Put, { key: request.key })))
+  await member.cluster.pass(1000) // until they are committed
+  await member.events(await member.watch(request), HOT_EVENTS)
+  member.cache.prefetchDelayMs = FOREVER_MS
+  return request
+}
+
+void test('a hot replay does not wait for the cold replays of others', async (t) => {
+  const member = await startStalled(t, 0)
+  const hot = await stallAfterHotHistory(member)
+  const replays = []
+  for (let i = 0; i < 10; i++) {
+    replays.push(await member.watch({ ...all, startRevision: 2n, prevKv: i % 2 === 0 }))
+    await member.cluster.pass(1100)
+  }
+  await member.events(await member.watch(hot), HOT_EVENTS)
+  assert.ok(replays.every(({ responses }) => responses.length === 1))
+})
+
+void test('a watcher without prev_kv does not wait for the cold prev_kv of another', async (t) => {
+  const member = await startStalled(t, 0)
+  const hot = await stallAfterHotHistory(member)
+  const [cold, plain] = await Promise.all([member.watch({ ...hot, prevKv: true }), member.watch(hot)])
+  await member.events(plain, HOT_EVENTS)
+  assert.equal(cold.responses.length, 1)
+})
+
+// With a filter, a range is not prefetched before it has its memory and its pin.
+const old = { ...all, revision: OLD_REVISION, minModRevision: 1n }
 const parked: readonly {
   name: string
   send(member: ColdMember): Call<unknown>
@@ -89,11 +139,15 @@ const parked: readonly {
   { name: 'a range', send: (member) => member.send(Range, old), reserves: true },
   {
     name: 'a range in parts',
-    send: (member) => member.send(Range, { ...all, revision: OLD_REVISION_IN_PARTS }),
+    send: (member) => member.send(Range, { ...all, revision: OLD_REVISION_IN_PARTS, minModRevision: 1n }),
     sendsInParts: true,
     reserves: true,
   },
-  { name: 'a RangeStream', send: (member) => member.send(RangeStream, old), reserves: true },
+  {
+    name: 'a RangeStream',
+    send: (member) => member.send(RangeStream, { ...old, minModRevision: 0n }),
+    reserves: true,
+  },
   {
     name: 'a read-only txn',
     send: (member) => member.send(Txn, { success: [{ request: { case: 'requestRange', value: old } }] }),
@@ -105,7 +159,7 @@ const parked: readonly {
       member.send(Txn, {
         success: [{ request: { case: 'requestDeleteRange', value: { ...all, prevKv: true } } }],
       }),
-    reserves: true,
+    reserves: false,
   },
   {
     name: 'a replay',

@@ -30,8 +30,7 @@ export function readInPool(file: Batch['file'], reads: Span[], signal: Batch['si
 }
 
 function dispatch(): void {
-  // An aborted batch needs no thread, so calls that have ended do not pile up behind reads that hang.
-  while (batches.length > 0 && (running < THREADS || batches[0]!.signal?.aborted === true)) {
+  while (batches.length > 0 && running < THREADS) {
     const batch = batches.shift()!
     if (!startNext(batch)) batch.unstarted.length = 0
     if (batch.unstarted.length > 0) batches.push(batch)

@@ -12,12 +12,15 @@ import {
   nodeAt,
   uint16,
 } from './pages.ts'
-import { READS_AT_ONCE, ReadPlan, type Span, fitsIntoCache } from './read-plan.ts'
+import { READS_AT_ONCE, ReadPlan, type Span, fitsIntoCache, follows } from './read-plan.ts'
 
-/** While nothing comes from the disk, a scan checks for that once in this many leaves or values. A shorter scan never does. */
+/** A scan checks for reads from the disk once in this many leaves or values. The interval grows while there are none. */
 const CHECK_INTERVAL = 4
+const CHECK_INTERVAL_MAX = 64
 /** A file may be cached in part, so a scan keeps reading ahead for this many checks that find no read from the disk. */
 const QUIET_CHECKS_MAX = 8
+/** Whole blocks pay only if the scan needs at least this share of the file. */
+const NEEDED_SHARE_MIN = 0.6
 const PLANNED_MAX = 16_384
 
 /** These belong to the thread, because each commit gives a scan a new cursor. */
@@ -31,8 +34,12 @@ function isReadingFromDisk(): boolean {
   return quietChecks < QUIET_CHECKS_MAX
 }
 
+const checkInterval = (): number => Math.min(CHECK_INTERVAL + quietChecks, CHECK_INTERVAL_MAX)
+
 /** Reads ahead of one cursor. When the cursor reaches the first of the reads that were started last, the next ones start. */
 export class ReadAhead {
+  /** How much of its table the cursor reads. Lookups may end at any row, and their caller prefetches what it needs. */
+  extent: 'all' | 'range' | 'lookups' = 'all'
   readonly #pages: PageFile
   readonly #table: PagedTable
   readonly #leaves: Leaves
@@ -47,40 +54,40 @@ export class ReadAhead {
     this.#leaves = leaves
   }
 
-  /** Called before the current leaf is read. @param known that of the scan */
-  beforeLeaf(known?: KnownChecksum): void {
+  /** Called before the current leaf is read. */
+  beforeLeaf(): void {
     if (--this.#leavesLeft > 0) return
-    this.#leavesLeft = this.#isDue()
-      ? this.#start(this.#spansOf(this.#leaves.ahead()), known)
-      : CHECK_INTERVAL
+    this.#leavesLeft = this.#isDue() ? this.#start(this.#spansOf(this.#leaves.ahead())) : checkInterval()
   }
 
-  /** Called before the long value in `row` of the leaf at `leafAt` is read. */
+  /** Called before the long value in `row` of the leaf at `leafAt` is read. @param known that of the scan */
   beforeValue(leafAt: number, row: number, known?: KnownChecksum): void {
     if (--this.#valuesLeft > 0) return
-    this.#valuesLeft = this.#isDue()
-      ? this.#start(this.#valuesFrom(leafAt, row, known), known)
-      : CHECK_INTERVAL
+    this.#valuesLeft = this.#isDue() ? this.#start(this.#valuesFrom(leafAt, row, known)) : checkInterval()
   }
 
   #isDue(): boolean {
-    return this.#pages.readsAhead && isReadingFromDisk()
+    return this.extent !== 'lookups' && this.#pages.readsAhead && isReadingFromDisk()
   }
 
   /** Starts the next few reads. @returns how many of `upcoming` precede them */
-  #start(upcoming: Iterable<Span>, known: KnownChecksum | undefined): number {
+  #start(upcoming: Iterable<Span>): number {
     const { filePages, pageSize } = this.#pages
     if (this.#planned === undefined || this.#planned.size > PLANNED_MAX) this.#planned = new Set()
-    // Whole blocks pay only if the scan comes back for most of each.
-    const readsMost = known === undefined && 2 * this.#table.pages >= filePages
+    const readsMost = this.extent === 'all' && this.#table.pages >= NEEDED_SHARE_MIN * filePages
     const plan = new ReadPlan(this.#planned, readsMost && fitsIntoCache(filePages * pageSize))
     let preceding = 0
+    let jumps = false
+    let before: Span | undefined
     for (const span of upcoming) {
+      jumps ||= before !== undefined && !follows(before, span[0])
+      before = span
       if (span[1] <= filePages * pageSize) plan.add(span)
       if (plan.reads.length === 0) preceding++
       else if (plan.reads.length >= READS_AT_ONCE) break
     }
-    for (const span of plan.reads) this.#pages.readAhead(span)
+    // Linux reads ahead of a sequential reader by itself, often much further, and advice would interrupt that.
+    if (jumps) for (const span of plan.reads) this.#pages.readAhead(span)
     return preceding
   }
 
@@ -94,7 +101,7 @@ export class ReadAhead {
     const pages = this.#pages
     const { view, scratchAt, pageSize } = pages
     const leaves = this.#leaves.ahead().slice(1, 1 + 2 * READS_AT_ONCE)
-    this.#start(this.#spansOf(leaves), known)
+    this.#start(this.#spansOf(leaves))
     yield* this.#valuesOf(leafAt, row, known)
     for (const leaf of leaves.slice(0, READS_AT_ONCE)) {
       // With no bytes needed, a bad sector is not reported before the cursor reaches it. Each attempt can take seconds.

@@ -16,7 +16,7 @@ for (const { name, spans, reads, takesBlocks = false } of [
   { name: 'a span is read as it is', spans: '4-9', reads: '4-9' },
   { name: 'adjacent spans are one read', spans: '4-8 8-12', reads: '4-12' },
   { name: 'a read passes over a small gap', spans: '4-8 16-20', reads: '4-20' },
-  { name: 'a read ends at a larger gap', spans: '4-8 20-24', reads: '4-8 20-24' },
+  { name: 'a read ends at a larger gap', spans: '4-8 24-28', reads: '4-8 24-28' },
   { name: 'a span before the last read is a read of its own', spans: '8-12 4-8', reads: '8-12 4-8' },
   { name: 'a span is read once', spans: '4-8 40-44 4-8', reads: '4-8 40-44' },
   { name: 'a long span is split', spans: '4-300', reads: '4-132 132-260 260-300' },

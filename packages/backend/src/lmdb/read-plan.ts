@@ -8,8 +8,8 @@ export type Span = [start: number, end: number]
 export const READS_AT_ONCE = 4
 /** The most that one read takes. */
 export const BLOCK_BYTES = 128 * 1024
-/** A read passes over a gap of this size, such as a leaf and the end of a value's last page, rather than end at it. */
-const GAP_BYTES = 8 * 1024
+/** A read passes over a gap of this size, such as the end of a value's last page, a leaf and a branch. */
+const GAP_BYTES = 12 * 1024
 /** The WAL and the program need some of the page cache too. */
 const CACHE_SHARE = 0.8
 const MEASURED_FOR_MS = 1000
@@ -22,6 +22,10 @@ export function fitsIntoCache(fileBytes: number): boolean {
   const nowMs = systemClock.monotonicMs()
   if (nowMs - measuredMs > MEASURED_FOR_MS) [cacheBytes, measuredMs] = [pageCacheBytes(), nowMs]
   return fileBytes <= CACHE_SHARE * cacheBytes
+}
+
+export function follows([, end]: Span, start: number): boolean {
+  return start >= end && start <= end + GAP_BYTES
 }
 
 /** Turns the spans that a reader needs into reads: of the whole blocks around them, or else of nothing more than them. */
@@ -42,8 +46,7 @@ export class ReadPlan {
       this.#planned.add(at)
       const to = this.#takesBlocks ? at + BLOCK_BYTES : Math.min(at + BLOCK_BYTES, end)
       const last = this.reads.at(-1)
-      const follows = last !== undefined && at >= last[1] && at <= last[1] + GAP_BYTES
-      if (follows && to - last[0] <= BLOCK_BYTES) last[1] = to
+      if (last !== undefined && follows(last, at) && to - last[0] <= BLOCK_BYTES) last[1] = to
       else this.reads.push([at, to])
     }
   }

@@ -54,8 +54,6 @@ export class PagedRows implements RowCursor {
   readonly #seen = new Digest()
   readonly #longValues: LongValues
   readonly #readAhead: ReadAhead
-  /** Set while the cursor serves lookups, which may end at any row. Their caller prefetches what it needs. */
-  #isPeeking = false
   /** Makes `next` stay at the current row. */
   #repeats = false
   bytes: Borrowed
@@ -82,14 +80,14 @@ export class PagedRows implements RowCursor {
 
   /** Moves to the row with `key`. @returns its value, which is valid until the next call */
   peek(key: Uint8Array): Borrowed | undefined {
-    this.#isPeeking = true
+    this.#readAhead.extent = 'lookups'
     this.#seek(key)
     return this.next() && this.#compareCurrent(key) === 0 ? this.#viewOf(this.valueAt, this.end) : undefined
   }
 
   /** Only a new cursor can scan from an empty key. @see RowReader.scan */
   scan(from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor, known?: KnownChecksum): void {
-    this.#isPeeking = false
+    this.#readAhead.extent = 'range'
     if (from.length > 0) this.#seek(from)
     const stored = this.#options.checksums && (this as StoredRow)
     while (this.next(stored && known) && (to === undefined || this.#compareCurrent(to) < 0)) {
@@ -172,7 +170,7 @@ export class PagedRows implements RowCursor {
       endLoan(this.bytes, this.keyAt, this.end)
       if (this.#row < this.#rows) continue
       if (!this.#leaves.next()) return this.#finish()
-      if (!this.#isPeeking) this.#readAhead.beforeLeaf(known)
+      this.#readAhead.beforeLeaf()
       this.#enterLeaf()
     } while (!this.#readRow(known))
     return true
@@ -268,7 +266,7 @@ export class PagedRows implements RowCursor {
       this.#accept(checksum)
       return false
     }
-    if (!this.#isPeeking) this.#readAhead.beforeValue(this.#leafAt, this.#row - 1, known)
+    this.#readAhead.beforeValue(this.#leafAt, this.#row - 1, known)
     this.valueAt = longValues.read(first, this.#leafAt, this.#row - 1, this.#rows)
     this.bytes = longValues.bytes
     this.keyAt = this.valueAt - keyLength

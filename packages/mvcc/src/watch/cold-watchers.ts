@@ -28,7 +28,7 @@ export class ColdWatchers {
     this.#run(watchers, after(wait, []), () => this.#bySubject.delete(subject))
   }
 
-  /** Takes the steps of a span. From its first wait on, they are a task of its own, and this one ends. */
+  /** Takes the steps of a span. From its first wait on, they are a task of its own, or are dropped for lack of room. */
   *untilCold(span: Span, steps: Task<void>): Task<void> {
     let next = steps.next()
     try {
@@ -38,17 +38,20 @@ export class ColdWatchers {
     }
     if (next.value === undefined) return
     span.narrow()
-    for (const watcher of span.watchers) watcher.coldTasks++
+    const watchers = [...span.watchers]
+    for (const watcher of watchers) watcher.coldAt = watcher.next
+    if (!watchers.some((watcher) => this.isReady(watcher))) return void steps.return()
+    for (const watcher of watchers) watcher.coldTasks++
     this.#spans++
-    this.#run([...span.watchers], after(next.value, steps), () => {
+    this.#run(watchers, after(next.value, steps), () => {
       this.#spans--
       steps.return()
     })
   }
 
-  /** Whether a span may begin for a watcher. Any span may turn out to be cold. */
-  hasRoomFor({ graceMs }: Watcher): boolean {
-    return this.#spans < (graceMs > 0 ? SPANS_MAX : SPANS_MAX / 2)
+  /** Whether a span may begin for a watcher: not while it waits for the disk, or for room to do so. */
+  isReady({ coldTasks, graceMs, coldAt, next }: Watcher): boolean {
+    return coldTasks === 0 && (coldAt !== next || this.#spans < (graceMs > 0 ? SPANS_MAX : SPANS_MAX / 2))
   }
 
   /** Cancels all tasks. Each is also cancelled once its watchers are all gone. */

@@ -1,6 +1,6 @@
 import type { Task } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
-import { EVENTS_PER_STEP, type Round, WatchEvent } from './event.ts'
+import { EVENTS_PER_STEP, type Round, Wants, WatchEvent } from './event.ts'
 import type { WatchIndex } from './watch-index.ts'
 import type { WatchGroup, Watcher } from './watcher.ts'
 
@@ -34,17 +34,23 @@ export class Span {
 
   #select(watcher: Watcher): void {
     const group = watcher.group!
-    if (watcher.coldTasks > 0) return
     if (!this.#groups.has(group) && group.end !== '' && ++this.#ranges > RANGES_MAX) return
     this.#groups.add(group)
     this.watchers.add(watcher)
   }
 
-  /** Before it waits for the disk, it keeps only the watchers that it began for, and the replays that it is likely to reach. */
+  /**
+   * Before it waits for the disk, it keeps only the watchers that it began for, and the replays that it is likely to reach. Those
+   * without `prev_kv` do not wait with those that want it.
+   */
   narrow(): void {
-    for (const watcher of this.watchers)
-      if (watcher.next > this.from + (watcher.graceMs > 0 ? 0 : SPAN_LIMITS.rowsMax))
-        this.watchers.delete(watcher)
+    const { from, watchers } = this
+    const wantsPrevKv = ({ wants }: Watcher): boolean => (wants & Wants.prevKv) !== 0
+    const readsPrevKv = [...watchers].some((watcher) => watcher.next === from && wantsPrevKv(watcher))
+    for (const watcher of watchers) {
+      const isNear = watcher.next <= from + (watcher.graceMs > 0 ? 0 : SPAN_LIMITS.rowsMax)
+      if (!isNear || wantsPrevKv(watcher) !== readsPrevKv) watchers.delete(watcher)
+    }
   }
 
   serves(watcher: Watcher): boolean {

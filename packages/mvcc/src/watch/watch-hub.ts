@@ -385,7 +385,8 @@ export class WatchHub {
   *#readHistory(): Task<void> {
     let from = this.#nextWanted(false)
     for (let spans = 1; from !== undefined; spans++) {
-      const span = new Span(this.#index, this.#waiting, from, this.#store.readableUntil(from))
+      const ready = [...this.#waiting].filter((watcher) => this.#cold.isReady(watcher))
+      const span = new Span(this.#index, ready, from, this.#store.readableUntil(from))
       this.#span++
       yield* this.#cold.untilCold(span, this.#readSpan(span))
       // A compaction may run during the yield, so choose the next revision only after it.
@@ -478,7 +479,7 @@ export class WatchHub {
       } else if (watcher.receiver.isFull && watcher.busyAt === watcher.next) {
         this.#removeWaiting(watcher)
         this.#hold(watcher)
-      } else if (this.#cold.hasRoomFor(watcher)) {
+      } else if (this.#cold.isReady(watcher)) {
         const rank = isOldest ? watcher.next : watcher.waitsSinceSpan
         if (rank >= rankMin || watcher.next > this.#store.readableUntil(watcher.next)) continue
         rankMin = rank

@@ -65,6 +65,8 @@ export class Watcher {
   busyAt = 0
   /** The number of tasks in `ColdWatchers` that it waits for. */
   coldTasks = 0
+  /** While this equals `next`, its span of history is known to be cold. */
+  coldAt = 0
   /** How often it has waited for the disk while it was new. */
   coldTries = 0
   /** Cleared whenever events are sent. */

@@ -7,6 +7,7 @@ import type { Activity } from '../activity/activity.ts'
 import type { SlowApplies } from '../../state-machine/apply/slow-applies.ts'
 import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { Counters } from '../../common/metrics/index.ts'
+import { Slots } from '../../common/slots.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import { sendRangeInParts } from './range-in-parts.ts'
 import { CALLER_GONE, onBehalfOf, statusOf } from './respond.ts'
@@ -26,8 +27,10 @@ const WRITTEN_BUT_NOT_READING: Status = {
 
 /** The memory of a call on the slow path, before its response is built. */
 const SLOW_CALL_BYTES = 1024
-/** What such a call takes on top while it waits for the disk. */
-const COLD_CALL_BYTES = 8 * 1024
+/** How many calls prefetch at a time. More would not make the disk faster, and could evict each other's rows. */
+const PREFETCHING = { gets: 64, ranges: 4 }
+/** Of a transaction, only these first ranges are prefetched before it has its memory. */
+const PREFETCHED_RANGES_MAX = 8
 
 export interface RangeParts {
   readonly store: MvccStore
@@ -77,6 +80,8 @@ export class RangeResponder {
   readonly #writer: ResponseWriter
   readonly #estimates: SharedWork
   readonly #reads: SharedWork
+  readonly #coldGets = new Slots(PREFETCHING.gets)
+  readonly #coldRanges = new Slots(PREFETCHING.ranges)
 
   constructor(parts: RangeParts, writer: ResponseWriter) {
     this.#parts = parts
@@ -181,8 +186,14 @@ export class RangeResponder {
   async respondLarge<Result>(call: UnaryCall, response: LargeResponse<Result>): Promise<boolean> {
     const { store, scheduler, responseBudget } = this.#parts
     const { ranges, name, writeOutcome } = response
-    call.hold(SLOW_CALL_BYTES + (store.mayHaveColdRows ? COLD_CALL_BYTES : 0))
+    call.hold(SLOW_CALL_BYTES)
     try {
+      // With their memory reserved, cold calls would make those with cached rows wait.
+      for (const range of ranges.slice(0, PREFETCHED_RANGES_MAX)) {
+        const prefetch = store.prefetchRange(range)
+        const slots = range.rangeEnd.length === 0 ? this.#coldGets : this.#coldRanges
+        if (prefetch !== undefined) await slots.run(() => scheduler.run(prefetch, onBehalfOf(call)))
+      }
       const bytes = await (name === undefined
         ? scheduler.run(this.#estimate(ranges), onBehalfOf(call))
         : this.#estimates.run(name, () => this.#estimate(ranges), call))
