@@ -323,8 +323,8 @@ export class MvccStore {
   }
 
   /** Whether reads have lately waited for the disk, so that even a small one may have to be a task. */
-  get mayHaveColdRows(): boolean {
-    return this.#rows.cold.areLikely
+  expectsColdRows(): boolean {
+    return this.#rows.cold.takeCredit()
   }
 
   /** @returns undefined unless the range starts with cold rows. Otherwise a task that prefetches a few MiB of it, and never throws */

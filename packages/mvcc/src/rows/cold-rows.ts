@@ -46,11 +46,12 @@ export class ColdRows {
   #untimedReads = 0
   /** When the current read began, or -1 if it is not timed. */
   #startMs = -1
-  #diskReads = 0
+  #diskReads: number
 
   constructor(options: ColdRowsOptions) {
     this.#options = options
     this.#cache = options.backend.pageCache
+    this.#diskReads = this.#cache?.diskReads() ?? 0
   }
 
   /** If false, no row counts as cold. */
@@ -105,11 +106,16 @@ export class ColdRows {
     this.#options.onColdRead?.(tookMs)
   }
 
-  has(main: number, sub: number): boolean {
+  /** Like `areLikely`, for a caller that then takes a slower way. That uses up credit, so it ends even if no row is checked. */
+  takeCredit(): boolean {
     if (!this.areLikely) return false
-    if (this.#reader !== 'request') return this.#reader === 'write' && this.isPauseDue
     this.#creditMs -= CHECK_MS
-    return !this.#cache!.has(lookupKey(this.#key, main, sub))
+    return true
+  }
+
+  has(main: number, sub: number): boolean {
+    if (this.#reader !== 'request') return this.#reader === 'write' && this.isPauseDue
+    return this.takeCredit() && !this.#cache!.has(lookupKey(this.#key, main, sub))
   }
 
   /** @param upcoming returns the row that `has` found cold, and those that the reader needs after it */

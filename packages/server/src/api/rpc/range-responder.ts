@@ -162,7 +162,7 @@ export class RangeResponder {
   /** Whether a response with these ranges may bypass the slow path. */
   areSmall(call: UnaryCall, ranges: readonly etcdserverpb.RangeRequest[]): boolean {
     const { store, scheduler } = this.#parts
-    if (store.mayHaveColdRows) return false
+    if (store.expectsColdRows()) return false
     let bytes = 0
     for (const range of ranges) {
       if (store.isLarge(range)) return false
