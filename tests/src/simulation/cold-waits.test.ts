@@ -77,6 +77,11 @@ void test('a hot get, a hot txn and a put do not wait for cold gets and lists', 
   await untilPrefetches(member, cold.length / 2 + RANGES_PREFETCHING)
   assert.deepEqual(await member.call(Range, hot), [expected])
   await member.call(Txn, { success: [{ request: { case: 'requestRange', value: hot } }] })
+  await member.call(Txn, {
+    compare: [{ ...hot, result: etcdserverpb.CompareResult.GREATER }],
+    success: [{ request: { case: 'requestRange', value: hot } }],
+    failure: [{ request: { case: 'requestRange', value: all } }],
+  })
   await member.call(Put, hot)
   assert.ok(cold.every(({ isDone }) => !isDone))
 })
@@ -93,6 +98,17 @@ void test('cold gets and lists reserve no memory while their first rows are pref
   for (const { stream } of cold) stream.cancel()
   await member.cluster.pass(3 * STALL_MS)
   assert.equal(member.cache.prefetches, prefetches)
+})
+
+void test('a cancelled call leaves the queue for a prefetch, although the reads before it hang', async (t) => {
+  const member = await startStalled(t, FOREVER_MS)
+  const failed = t.mock.method(member.node.parts.metrics.requests.ranges, 'observe')
+  const cold = Array.from({ length: RANGES_PREFETCHING + 10 }, (_, i) =>
+    member.send(Range, firstKeys(100 + i)),
+  )
+  await member.cluster.pass(STALL_MS)
+  for (const { stream } of cold.slice(RANGES_PREFETCHING)) stream.cancel()
+  await member.cluster.until('the end of the calls', () => failed.mock.callCount() === 10)
 })
 
 /** More events than the index serves to a new watcher. */
@@ -159,7 +175,7 @@ const parked: readonly {
       member.send(Txn, {
         success: [{ request: { case: 'requestDeleteRange', value: { ...all, prevKv: true } } }],
       }),
-    reserves: false,
+    reserves: true,
   },
   {
     name: 'a replay',

@@ -33,9 +33,20 @@ function firstRows(
   const { key, rangeEnd, revision } = request
   if (request.countOnly || hasFilter(request) || !isInKeyOrder(request)) return []
   const at = revision > 0n && revision < current ? Number(revision) : current
-  if (rangeEnd.length === 0) index.collectKey(key, at, 1)
-  else index.collectPart(key, rangeEnd, at, count)
-  const found = rowsFrom(index.ids, index.mains, index.subs, 0).slice(0, Math.min(count, limitOf(request)))
+  const wanted = Math.min(count, limitOf(request))
+  const found: KeyRow[] = []
+  // Deleted keys can make a part empty, so the number of parts is bounded too.
+  for (
+    let from: Uint8Array | undefined = key, parts = 0;
+    from && found.length < wanted && parts < count;
+    parts++
+  ) {
+    if (rangeEnd.length > 0) from = index.collectPart(from, rangeEnd, at, count)
+    else from = void index.collectKey(key, at, 1)
+    found.push(...rowsFrom(index.ids, index.mains, index.subs, 0))
+  }
   let bytes = 0
-  return found.filter(({ id }, i) => (bytes += index.rowLengthAt(id, at)) <= BYTES_MAX || i === 0)
+  return found
+    .slice(0, wanted)
+    .filter(({ id }, i) => (bytes += index.rowLengthAt(id, at)) <= BYTES_MAX || i === 0)
 }

@@ -211,8 +211,14 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
     }
     if (!ranges.areSmall(call, requested)) {
       const read = (): Promise<TxnResult> => scheduler.run(this.#read(startedMs, true), onBehalfOf(call))
+      const { compare, success } = this.request
+      const firstRange = compare.length === 0 && success.length > 0 ? requested[0] : undefined
+      const checkAndWrite = (result: TxnResult): Unwritten => {
+        this.#checkPermissions() // a snapshot restarts the read on newer rows
+        return write(result)
+      }
       ranges
-        .respondLarge(call, { ranges: requested, read, write })
+        .respondLarge(call, { ranges: requested, firstRange, read, write: checkAndWrite })
         .catch((error: unknown) => this.failed(error))
       return
     }

@@ -10,7 +10,7 @@ import type { Counters } from '../../common/metrics/index.ts'
 import { Slots } from '../../common/slots.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import { sendRangeInParts } from './range-in-parts.ts'
-import { CALLER_GONE, onBehalfOf, statusOf } from './respond.ts'
+import { CALLER_GONE, leavesQueue, onBehalfOf, statusOf } from './respond.ts'
 import type { ResponseWriter, Unwritten } from './response-writer.ts'
 import { SharedWork } from './shared-work.ts'
 
@@ -29,8 +29,6 @@ const WRITTEN_BUT_NOT_READING: Status = {
 const SLOW_CALL_BYTES = 1024
 /** How many calls prefetch at a time. More would not make the disk faster, and could evict each other's rows. */
 const PREFETCHING = { gets: 64, ranges: 4 }
-/** Of a transaction, only these first ranges are prefetched before it has its memory. */
-const PREFETCHED_RANGES_MAX = 8
 
 export interface RangeParts {
   readonly store: MvccStore
@@ -57,6 +55,8 @@ export function checkPermission(
 /** A response that is built by the slow path. */
 interface LargeResponse<Result> {
   readonly ranges: readonly etcdserverpb.RangeRequest[]
+  /** Set if it is certain to be read. */
+  readonly firstRange?: etcdserverpb.RangeRequest | undefined
   /** Calls with the same name share the work of estimating the size. */
   readonly name?: string
   /** Set if the request has changed the store: like `write`, without the pairs that have yet to be read. */
@@ -127,6 +127,7 @@ export class RangeResponder {
     }
     this.respondLarge(call, {
       ranges: [request],
+      firstRange: request,
       name,
       sendInParts: call.respondInParts === undefined || request.keysOnly ? undefined : sendInParts,
       read: () => {
@@ -184,16 +185,12 @@ export class RangeResponder {
    * @returns false if the client has gone, or if the call was failed because no memory became available
    */
   async respondLarge<Result>(call: UnaryCall, response: LargeResponse<Result>): Promise<boolean> {
-    const { store, scheduler, responseBudget } = this.#parts
-    const { ranges, name, writeOutcome } = response
+    const { scheduler, responseBudget } = this.#parts
+    const { ranges, firstRange, name, writeOutcome } = response
     call.hold(SLOW_CALL_BYTES)
     try {
-      // With their memory reserved, cold calls would make those with cached rows wait.
-      for (const range of ranges.slice(0, PREFETCHED_RANGES_MAX)) {
-        const prefetch = store.prefetchRange(range)
-        const slots = range.rangeEnd.length === 0 ? this.#coldGets : this.#coldRanges
-        if (prefetch !== undefined) await slots.run(() => scheduler.run(prefetch, onBehalfOf(call)))
-      }
+      const prefetching = firstRange && this.#prefetch(call, firstRange)
+      if (prefetching !== undefined) await prefetching
       const bytes = await (name === undefined
         ? scheduler.run(this.#estimate(ranges), onBehalfOf(call))
         : this.#estimates.run(name, () => this.#estimate(ranges), call))
@@ -220,6 +217,15 @@ export class RangeResponder {
       if (error === CALLER_GONE) return false
       throw error
     }
+  }
+
+  /** Waits for a cold range before it has memory reserved, for which calls with cached rows would then have to wait. */
+  #prefetch(call: UnaryCall, range: etcdserverpb.RangeRequest): Promise<void> | undefined {
+    const { store, scheduler } = this.#parts
+    const task = store.prefetchRange(range)
+    if (task === undefined) return undefined
+    const slots = range.rangeEnd.length === 0 ? this.#coldGets : this.#coldRanges
+    return slots.run(() => scheduler.run(task, onBehalfOf(call)), leavesQueue(call))
   }
 
   /** Ends a call with the response that was just passed to the writer. */

@@ -12,6 +12,7 @@ import {
   type UnaryMethod,
 } from '@etcd-ts/grpc'
 import type { RunOptions, Scheduler, Task } from '@etcd-ts/platform'
+import type { QueueSignal } from '../../common/slots.ts'
 import { statusOfCorruption } from './corruption-status.ts'
 
 /**
@@ -85,6 +86,21 @@ export function callerGone(call: CallContext): AbortSignal {
     call.hold(SIGNAL_BYTES)
   }
   return gone.signal
+}
+
+/** Like `callerGone`, for one wait in `Slots`. Thousands of small calls may wait there, and a real signal takes more memory than each. */
+export function leavesQueue(call: CallContext): QueueSignal {
+  const signal = {
+    aborted: call.ended,
+    reason: CALLER_GONE,
+    addEventListener(_: 'abort', leave: () => void): void {
+      call.onCancel = () => {
+        signal.aborted = true
+        leave()
+      }
+    },
+  }
+  return signal
 }
 
 /** The options for a task that serves `call`. The task is aborted with `CALLER_GONE` once the call has ended. */
