@@ -46,6 +46,7 @@ for (const [yaml, names] of [
   ['ClientTLSInfo: { AllowedCN: "Doe, J" }', ['Doe, J']],
   ['ClientTLSInfo: { AllowedCN: a }\nclient-transport-security: { allowed-cn: [] }', ['a']],
   ['client-transport-security: { <<: [{ cert-file: c }, { allowed-cn: a }, { allowed-cn: b }] }', ['a']],
+  ['client-transport-security: { <<: { allowed-cn: a }, <<: [{ allowed-cn: b }, { allowed-cn: c }] }', ['b']],
 ] as const)
   void test(`${JSON.stringify(yaml)} allows the common names ${JSON.stringify(names)}`, () =>
     assert.deepEqual(read(yaml).get('client-cert-allowed-cn'), names))

@@ -118,12 +118,16 @@ function convert(
   return value
 }
 
-/** Expands the merge keys `<<: *a` and `<<: [*a, *b]`. The map's own keys take precedence, and then the earlier map. */
+/**
+ * Expands the merge keys `<<: *a` and `<<: [*a, *b]`. The map's own keys take precedence, and then the earlier map of a list.
+ * Two merge keys may yield the same key twice, and as in etcd the last one counts.
+ */
 function withMerged(pairs: readonly YamlPair[]): readonly YamlPair[] {
-  const taken = new Set(pairs.map((pair) => pair.key))
+  const own = pairs.map((pair) => pair.key)
   return pairs.flatMap((pair) => {
     const maps = [pair.value].flat()
     if (pair.key !== '<<' || !maps.every(isYamlMap)) return [pair]
+    const taken = new Set(own)
     return maps.flatMap((map) => {
       const merged = map.pairs.filter(({ key }) => !taken.has(key))
       for (const { key } of merged) taken.add(key)
