@@ -228,7 +228,7 @@ export interface Backend extends RowReader {
   /** Returns a view that includes all earlier writes. */
   snapshot(): Promise<BackendSnapshot>
 
-  /** False for a data file of a development build, until it is defragmented. */
+  /** False for formats 1 and 2, until the data file is defragmented. */
   hasChecksums(): boolean
   /** Reports that rows which the caller has written are missing. @returns the error to throw */
   corrupt(what: string): BackendError

@@ -211,6 +211,22 @@ void describe('a cold data file', { skip: whyNotCold() }, () => {
     })
   }
 
+  void test('a scan stops asking for guesses about long values that prove wrong', async (t) => {
+    const written = longRows()
+    const { backend } = await openCold(t, written)
+    const expects = t.mock.fn(() => true)
+    let rows = 0
+    backend.scan(
+      'key',
+      keyOf(0),
+      undefined,
+      () => ++rows > 0,
+      Object.assign(() => undefined, { expects }),
+    )
+    assert.equal(rows, written.length)
+    assert.ok(expects.mock.callCount() <= rows, `${expects.mock.callCount()} guesses`)
+  })
+
   void test('an export reads ahead unless it runs in the background, and has the same bytes', async (t) => {
     const { backend, path } = await openCold(t, longRows())
     const count = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))

@@ -80,7 +80,7 @@ export class LmdbFile implements StoreReader {
   readonly root: RootDatabase<Uint8Array, Uint8Array>
   readonly tables: readonly Table[]
   readonly mapBytes: number
-  /** False for a file that a development build created. */
+  /** False for formats 1 and 2. */
   readonly hasChecksums: boolean
   /** Must be updated when the file is renamed. */
   path: string

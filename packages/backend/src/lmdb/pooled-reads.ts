@@ -5,7 +5,10 @@ import type { TaskSignal } from '@etcd-ts/platform'
 import { BLOCK_BYTES, READS_AT_ONCE, type Span } from './read-plan.ts'
 
 /** At most half of the pool, so that a commit finds a thread. */
-const THREADS = Math.min(READS_AT_ONCE, Math.ceil((Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2))
+const THREADS = Math.min(
+  READS_AT_ONCE,
+  Math.ceil(Math.max(1, Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2),
+)
 
 interface Batch {
   /** Its `descriptor` throws once it is closed. */

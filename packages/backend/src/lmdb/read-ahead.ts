@@ -36,6 +36,12 @@ function isReadingFromDisk(): boolean {
 
 const checkInterval = (): number => Math.min(CHECK_INTERVAL + quietChecks, CHECK_INTERVAL_MAX)
 
+const keyEndOf = (memory: Uint8Array, node: number): number =>
+  node + NODE_HEADER_BYTES + uint16(memory, node + 6)
+
+const isExpected = (known: KnownChecksum | undefined, memory: Uint8Array, node: number): boolean =>
+  known?.expects?.(memory.subarray(node + NODE_HEADER_BYTES, keyEndOf(memory, node))) === true
+
 /** Reads ahead of one cursor. When the cursor reaches the first of the reads that were started last, the next ones start. */
 export class ReadAhead {
   /** How much of its table the cursor reads. Lookups may end at any row, and their caller prefetches what it needs. */
@@ -99,7 +105,9 @@ export class ReadAhead {
   /** Yields the long values from `row` on, and then those of the next leaves that have had time to arrive. */
   *#valuesFrom(leafAt: number, row: number, known: KnownChecksum | undefined): Generator<Span> {
     const pages = this.#pages
-    const { view, scratchAt, pageSize } = pages
+    const { memory, view, scratchAt, pageSize } = pages
+    // The cursor is reading this value. If it was expected to be known, the guesses are wrong, as after a defragmentation.
+    if (isExpected(known, memory, nodeAt(memory, leafAt, row))) known = undefined
     const leaves = this.#leaves.ahead().slice(1, 1 + 2 * READS_AT_ONCE)
     this.#start(this.#spansOf(leaves))
     yield* this.#valuesOf(leafAt, row, known)
@@ -116,10 +124,8 @@ export class ReadAhead {
     const uint32 = (at: number): number => uint16(memory, at) + uint16(memory, at + 2) * 2 ** 16
     for (; 2 * row < uint16(memory, leafAt + OFFSETS_END_AT); row++) {
       const node = nodeAt(memory, leafAt, row)
-      if (uint16(memory, node + 4) !== Flag.long) continue
-      const referenceAt = node + NODE_HEADER_BYTES + uint16(memory, node + 6)
-      if (known?.expects?.(memory.subarray(node + NODE_HEADER_BYTES, referenceAt)) === true) continue
-      const start = uint32(referenceAt) * pageSize
+      if (uint16(memory, node + 4) !== Flag.long || isExpected(known, memory, node)) continue
+      const start = uint32(keyEndOf(memory, node)) * pageSize
       yield [start, start + HEADER_BYTES + uint32(node)]
     }
   }
