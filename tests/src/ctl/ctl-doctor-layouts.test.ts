@@ -61,7 +61,16 @@ void suite('etcdctl doctor', { concurrency: 2 }, () => {
     const { findings } = await operator.finds(['unreachable m2'])
     assert.deepEqual(findings[0]!.remedies, [])
     assert.match(String(findings[0]!['advice']), /Do not remove m2 yet.*--learner.*--site=A.*promote/)
-    const m5 = await cluster.join({ learner: true })
+    const m5 = await cluster.join({ learner: true, flags: CALM })
+    const adviceWith = async (flags: string[]): Promise<string> => {
+      await m5.stop()
+      m5.server.flags = flags
+      await m5.start()
+      return String((await operator.finds(['unreachable m2'])).findings[0]!['advice'])
+    }
+    assert.match(await adviceWith(at('B')), /member add.*too many learners for that, remove m5/)
+    assert.match(await adviceWith(CALM), /Do that only if m5 is at site A/)
+    assert.doesNotMatch(await adviceWith(at('A')), /only if|too many/)
     const halfway = await operator.finds(['unreachable m2'])
     assert.match(String(halfway.findings[0]!['advice']), new RegExp(`member promote ${hexId(m5.id)}`))
     await cluster.promote(m5)
@@ -139,6 +148,14 @@ void suite('etcdctl doctor', { concurrency: 2 }, () => {
       }
     },
   )
+
+  void test('the advice to recover stays if another cluster has taken the quorum', async (t) => {
+    const { cluster, m2 } = await splitCluster(t, ourServer())
+    await cluster.member('m3').kill()
+    const { findings } = await operatorAt(m2).finds(['otherCluster m1', 'noLeader m1 m3'])
+    assert.match(String(findings[0]!['advice']), /If the voters span sites/)
+    assert.match(String(findings[1]!['advice']), /etcdutl recover/)
+  })
 
   void test('a cluster that dials a reused address is no finding there', async (t) => {
     const { m1 } = await splitCluster(t, ourServer())

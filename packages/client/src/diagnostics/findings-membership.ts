@@ -7,11 +7,11 @@ import { majorityAfter, sitesOf } from './sites.ts'
 export function absentMembers(view: ClusterView, split: Finding | undefined): Finding[] {
   const { responding, working, down, facts } = view
   if (responding.length === 0) return []
-  const members = down.filter((member) => !split?.members.includes(member))
   if (working.length === 0) {
     const quorum = facts.isListed ? view.quorum : undefined
-    return [{ kind: 'noLeader', severity: 'critical', members, remedies: [], quorum }]
+    return [{ kind: 'noLeader', severity: 'critical', members: down, remedies: [], quorum }]
   }
+  const members = down.filter((member) => !split?.members.includes(member))
   const findings: Finding[] = []
   const cutOff = responding.filter((member) => !working.includes(member))
   if (members.length > 0) {

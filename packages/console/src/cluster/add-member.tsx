@@ -83,7 +83,6 @@ function AddMemberDialog({ members, onAdded, onEnd }: AddMemberDialogProps): VNo
           {words.site}
           <input
             value={site}
-            required
             pattern="[\w.\-]{1,63}"
             spellcheck={false}
             onInput={({ currentTarget }) => setSite(currentTarget.value)}
