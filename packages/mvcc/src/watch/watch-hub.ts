@@ -215,8 +215,8 @@ export class WatchHub {
   }
 
   /**
-   * Whether a watcher that is synced, within its grace period or waiting for the disk still needs history below `revision`. The event
-   * at `revision` itself counts, because its `prev_kv` is older.
+   * Whether a watcher that is synced, within its grace period or in a span that waits for the disk still needs history below `revision`.
+   * The event at `revision` itself counts, because its `prev_kv` is older. As in etcd, a new watcher that starts in the past does not count.
    */
   #readsBelow(revision: number): boolean {
     if (revision <= this.#store.retainedRevision) return false

@@ -157,7 +157,7 @@ export class Newcomer {
     throw new Error(`this member's own peer URL, ${this.peerUrls.join()}, ${problem}`)
   }
 
-  /** If it is of this member's cluster, it has data even after it has stopped dialling. */
+  /** A peer of our cluster that dialled us has data, even if it is down now. So we must not create a new cluster. */
   async #askDialler(url: string, dial: Dial): Promise<void> {
     if (!this.#knowsUnlisted && !this.#isEntering) {
       const sighting = await look(this.ports.peerHttp, [url])
