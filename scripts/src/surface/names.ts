@@ -1,18 +1,11 @@
 /** The flags of a command, the labels of a metric, and so on. */
 export type Group = readonly [title: string, names: readonly string[]]
 
-const WIDTH = 140
-
-/** Sorted lines of `title: name name`. A long group repeats its title, so that a diff shows it. */
+/** Sorted lines of `title: name`, so that a diff shows only what has changed. An empty group has its title alone. */
 export function formatNames(groups: readonly Group[]): string {
-  const lines = groups.flatMap(([title, names]) => {
-    const own = [`${title}:`]
-    for (const name of [...new Set(names)].sort()) {
-      if (own.at(-1)!.length + name.length >= WIDTH) own.push(`${title}:`)
-      own[own.length - 1] += ` ${name}`
-    }
-    return own
-  })
+  const lines = groups.flatMap(([title, names]) =>
+    names.length === 0 ? [`${title}:`] : [...new Set(names)].map((name) => `${title}: ${name}`),
+  )
   return `${lines.sort().join('\n')}\n`
 }
 

@@ -34,7 +34,7 @@ void test(
       declarations: record.declarations
         .replace(/(export \{.*) startCluster,/, '$1')
         .replace('probesDisks?: boolean', 'probesDisks?: true'),
-      names: record.names.replace(' --keep-running', ''),
+      names: record.names.replace('command etcdctl lock: --keep-running\n', ''),
       logMessages: record.logMessages.replace('failed to check hash KV', 'failed to compare hashes'),
     })
     assert.deepEqual(breaks.sort(), [
