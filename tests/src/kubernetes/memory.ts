@@ -1,19 +1,10 @@
 // `npm run test:kubernetes-memory -- --cgroup DIRECTORY [--megabytes 500]`: a real kube-apiserver starts, lists and watches about as
 // much data as its member has memory. DIRECTORY is a memory cgroup (v1 or v2) in which this user may create others.
 import assert from 'node:assert/strict'
-import { existsSync, mkdtempSync, rmdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { parseArgs } from 'node:util'
-import {
-  type Scope,
-  ServerProcess,
-  type ServerProgram,
-  eventually,
-  freeAfter,
-  ourServer,
-  reservePort,
-} from '@etcd-ts/testkit'
+import { ServerProcess, eventually, freeAfter, reservePort } from '@etcd-ts/testkit'
+import { limitedServer } from '../common/memory-cgroup.ts'
 import { MEBIBYTE, memoryBytes } from '../common/process-memory.ts'
 import { ApiServer, WAIT_MS } from './api-server.ts'
 import { generateControlPlane } from './kubeadm.ts'
@@ -33,18 +24,6 @@ const names = Array.from(
   { length: (Number(options.megabytes) * 1e6) / OBJECT_BYTES },
   (_, i) => `object-${i}`,
 )
-
-function limitedServer(scope: Scope, parent: string): ServerProgram {
-  const cgroup = mkdtempSync(join(parent, 'etcd-ts-'))
-  freeAfter(scope, () => rmdirSync(cgroup))
-  const file = existsSync(join(cgroup, 'memory.max')) ? 'memory.max' : 'memory.limit_in_bytes'
-  writeFileSync(join(cgroup, file), String(LIMIT_BYTES))
-  const program = ourServer()
-  return {
-    ...program,
-    command: ['sh', '-c', 'echo $$ > "$0" && exec "$@"', join(cgroup, 'cgroup.procs'), ...program.command],
-  }
-}
 
 /** Reads a list or a watch until it has named every object. The whole response may be too long for a string. */
 async function readAll(server: ApiServer, query: string): Promise<void> {
@@ -77,7 +56,7 @@ void test(`kube-apiserver starts, lists and watches ${options.megabytes} MB on a
   const plane = generateControlPlane(t)
   const metricsUrl = `http://127.0.0.1:${await reservePort(t)}`
   const member = await ServerProcess.start(t, {
-    program: limitedServer(t, options.cgroup),
+    program: limitedServer(t, options.cgroup, LIMIT_BYTES),
     tls: plane.etcdClient,
     flags: [...plane.etcdFlags, `--listen-metrics-urls=${metricsUrl}`],
   })

@@ -17,7 +17,7 @@ import { runTool, runWell } from '../ctl/run-tool.ts'
 import { RunningCtl } from '../ctl/running-ctl.ts'
 import { tlsFiles } from './cluster.ts'
 import type { History } from './history.ts'
-import { under } from './run.ts'
+import { readAllKeys } from './run.ts'
 
 /** The backup goes on after these, although it has lost changes or a snapshot, or has saved a wrong one. */
 const LOSSES =
@@ -86,10 +86,7 @@ export class Backup {
     const client = new GrpcClient(server.endpoint, tlsFiles)
     freeAfter(this.#scope, () => client.close())
     // At that revision, because restored leases may expire meanwhile.
-    const { kvs } = await client.call(etcdserverpb.KVService.Range, {
-      ...under('/'),
-      revision: BigInt(revision),
-    })
+    const kvs = await readAllKeys((request) => client.call(etcdserverpb.KVService.Range, request), revision)
     history.listed({ prefix: '/', floor: revision, revision, kvs })
   }
 }

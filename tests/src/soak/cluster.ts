@@ -1,8 +1,21 @@
 /** The cluster of a soak run: three members with mutual TLS, authentication, an audit log and automatic compaction. */
+import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
+import type { IncomingMessage } from 'node:http'
+import { get } from 'node:https'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { Client, Etcd, prefix } from '@etcd-ts/client'
-import { ClusterProcess, type FaultInjector, type Scope, type TlsFiles, freeAfter } from '@etcd-ts/testkit'
+import {
+  type ClusterMember,
+  ClusterProcess,
+  type FaultInjector,
+  type Scope,
+  type ServerProgram,
+  type TlsFiles,
+  freeAfter,
+  ourServer,
+} from '@etcd-ts/testkit'
 import { localhost } from '../common/certificates.ts'
 import { SOON_MS } from '../common/cluster-faults.ts'
 
@@ -35,13 +48,23 @@ export function flagsOf(dataDir: string): string[] {
   return [...FLAGS, `--audit-file=${join(dataDir, AUDIT_FILE)}`]
 }
 
-/** @param logDirectory receives the logs of the last members when `scope` ends */
+/**
+ * @param logDirectory receives the logs of the last members when `scope` ends
+ * @param first the program of the first member
+ */
 export async function startSecureCluster(
   scope: Scope,
   disks: FaultInjector,
   logDirectory: string,
+  first: ServerProgram = ourServer(),
 ): Promise<ClusterProcess> {
-  const cluster = await ClusterProcess.create(scope, { links: true, tls: tlsFiles, env: disks.environment() })
+  const programs = [first, ourServer(), ourServer()]
+  const cluster = await ClusterProcess.create(scope, {
+    programs,
+    links: true,
+    tls: tlsFiles,
+    env: disks.environment(),
+  })
   freeAfter(scope, () => {
     for (const { name, server } of cluster.members) {
       writeFileSync(join(logDirectory, `${name}.log`), server.log.lines.join('\n'))
@@ -64,6 +87,12 @@ export async function startSecureCluster(
   await etcd.setAuthentication(true)
   await etcd.close()
   return cluster
+}
+
+/** How long a member's reads have waited for the disk since it started. */
+export async function coldReadSecondsOf({ server }: ClusterMember): Promise<number> {
+  const [response] = (await once(get(`${server.clientUrl}/metrics`, tls), 'response')) as [IncomingMessage]
+  return Number(/^etcd_ts_disk_cold_read_seconds_total (\S+)/m.exec(await text(response))?.[1])
 }
 
 /** A client that authenticates with a password, and may use the keys under `/`. */

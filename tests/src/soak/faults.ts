@@ -161,7 +161,11 @@ export class Faults {
     victim.wipe()
     await this.#outage(outageMs)
     await this.#cluster.remove(victim)
-    const successor = await this.#cluster.announce({ replaces: victim, learner: true })
+    const successor = await this.#cluster.announce({
+      replaces: victim,
+      learner: true,
+      program: victim.server.program,
+    })
     successor.server.flags = flagsOf(successor.server.dataDir)
     await successor.start()
     await this.#cluster.promote(successor)

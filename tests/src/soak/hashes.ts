@@ -4,8 +4,6 @@ import { SOON_MS } from '../common/cluster-faults.ts'
 import { LIMITS } from './requests.ts'
 import { type Run, pause } from './run.ts'
 
-const INTERVAL_MS = 20_000
-
 /** Compares the members' hashes while they apply writes and compactions. */
 export class Hashes {
   /** How often all members were compared. */
@@ -16,9 +14,9 @@ export class Hashes {
     this.#cluster = cluster
   }
 
-  async compareOften({ history, stop }: Run): Promise<void> {
+  async compareOften({ history, stop }: Run, intervalMs: number): Promise<void> {
     // A little in the past, so that the followers have applied the revision.
-    while (await pause(INTERVAL_MS, stop)) await this.#compare(history.revision - 100)
+    while (await pause(intervalMs, stop)) await this.#compare(history.revision - 100)
   }
 
   /** Retries until every member has taken part. */

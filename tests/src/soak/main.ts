@@ -1,18 +1,22 @@
 // `npm run soak`: a cluster under load for hours. tests/README.md describes it.
 import { inspect, parseArgs } from 'node:util'
 import { ManualScope, firstSeed } from '@etcd-ts/testkit'
-import { soak } from './soak.ts'
+import { type SoakOptions, soak } from './soak.ts'
 
-const USAGE = 'usage: npm run soak -- [--minutes 120] [--out soak-out]'
+const USAGE = 'usage: npm run soak -- [--minutes 120] [--out soak-out] [--cgroup DIRECTORY]'
 
-function readArguments(): { minutes: number; directory: string } {
+function readArguments(): Pick<SoakOptions, 'minutes' | 'directory' | 'cgroup'> {
   try {
     const { values } = parseArgs({
-      options: { minutes: { type: 'string', default: '120' }, out: { type: 'string', default: 'soak-out' } },
+      options: {
+        minutes: { type: 'string', default: '120' },
+        out: { type: 'string', default: 'soak-out' },
+        cgroup: { type: 'string' },
+      },
     })
     const minutes = Number(values.minutes)
     if (!(minutes > 0 && minutes < Infinity)) throw new Error('--minutes must be a positive number')
-    return { minutes, directory: values.out }
+    return { minutes, directory: values.out, cgroup: values.cgroup }
   } catch (error) {
     console.error(`${(error as Error).message}\n${USAGE}`)
     process.exit(2)

@@ -61,7 +61,12 @@ function newValue({ random }: Run): Uint8Array {
 }
 
 /** Creates, updates or, without a value, deletes a key. The history stands in for the API server's cache. */
-async function change(run: Run, client: Client, name: string, value: Uint8Array | undefined): Promise<void> {
+export async function change(
+  run: Run,
+  client: Client,
+  name: string,
+  value: Uint8Array | undefined,
+): Promise<void> {
   const { history, requests } = run
   const { floor } = history
   const ifRevision = history.revisionOf(name)

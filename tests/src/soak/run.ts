@@ -1,5 +1,6 @@
 /** What the clients of a soak run share. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { etcdserverpb, mvccpb } from '@etcd-ts/api'
 import { type Client, prefixEnd } from '@etcd-ts/client'
 import type { SeededRandom } from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
@@ -21,6 +22,20 @@ export interface Run {
 export function under(prefix: string): { key: Uint8Array; rangeEnd: Uint8Array } {
   const key = Buffer.from(prefix)
   return { key, rangeEnd: prefixEnd(key) }
+}
+
+/** Reads all keys in pages, because a small member cannot hold them in one response. */
+export async function readAllKeys(
+  range: (request: etcdserverpb.RangeRequestInit) => Promise<etcdserverpb.RangeResponse>,
+  revision: number,
+): Promise<mvccpb.KeyValue[]> {
+  const all: mvccpb.KeyValue[] = []
+  const { key: first, rangeEnd } = under('/')
+  for (let key = first; ; key = Buffer.concat([all.at(-1)!.key, Buffer.of(0)])) {
+    const { kvs, more } = await range({ key, rangeEnd, revision: BigInt(revision), limit: 500n })
+    all.push(...kvs)
+    if (!more) return all
+  }
 }
 
 /** Sleeps. @returns false, without waiting any longer, once `stop` has aborted */

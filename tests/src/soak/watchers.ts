@@ -14,10 +14,10 @@ export async function recordHistory(history: History, client: Client): Promise<n
   throw new Error('the watcher of all keys has ended')
 }
 
-/** Watches every namespace for the whole run. */
-export function inform(run: Run, client: Client): Promise<void> {
-  return times(NAMESPACES.length, async (i) => {
-    while (!run.stop.aborted) await listAndWatch(run, client, NAMESPACES[i]!, Infinity)
+/** Watches every prefix for the whole run. */
+export function inform(run: Run, client: Client, prefixes = NAMESPACES): Promise<void> {
+  return times(prefixes.length, async (i) => {
+    while (!run.stop.aborted) await listAndWatch(run, client, prefixes[i]!, Infinity)
   })
 }
 
