@@ -18,11 +18,15 @@ const USAGE = `npm run bench [-- OPTIONS]
                   of any build, or an etcd as for --etcd. This build's own bin/etcd shows the error of the method
   --rounds N      rounds per load; the median is reported (default 7)
   --seconds S     approximate length of a round (default 1)
-  --only TEXT     only the loads, rows of --fair or runs of --scale, --containers, --cold and --faults whose
-                  name contains TEXT
+  --only TEXT     only the loads, rows of --fair or runs of --tail, --scale, --containers, --cold and --faults
+                  whose name contains TEXT
   --typical-only  only the typical loads of etcd's Go client, which take about 25 minutes (at most three rounds, of at
                   least 5 s)
-  --readme        only the typical loads in the README's table, which take about four minutes
+  --readme        only the typical loads in the README's tables, in short rounds, which take about four minutes
+  --tail          only the steady load at 200 requests per second, with enough requests for its p99 and p99.9, which
+                  takes about 35 minutes
+  --requests N    with --tail and --containers: the requests that are pooled for each server and row (default 30000,
+                  and with --docs no fewer)
   --no-typical    without the typical loads
   --cluster       add three-member clusters: Put, linearizable Range, failover
   --watch         add watches and leases, in rounds of half the length
@@ -38,7 +42,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --keys N        keys in the store for --fair (default 1000000) or --cold (default 35000)
   --scale         only large stores, many watchers and leases, and distant members; see benchmarks/README.md
   --until STEP    with --scale: end each run after the step with this name
-  --containers    only members with a CPU quota and mutual TLS, which takes about five minutes
+  --containers    only members with a CPU quota and mutual TLS, which takes about 25 minutes
   --cold          only a database that is not in memory, on a slow volume; needs root, see benchmarks/README.md
   --read-latency MS
                   with --cold: what each read takes on top of the volume's limits (default 0)
@@ -57,7 +61,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --minutes N     length of --saturation (default 10)
   --docs          write the results that the manual has to docs/reference and README.md
 
-The typical loads, --beside, --containers and --faults need Go, and the others, except --scale and --cold, h2load (Debian: nghttp2-client).
+The typical loads, --tail, --beside, --containers and --faults need Go, and the others, except --scale and --cold, h2load (Debian: nghttp2-client).
 `
 
 const { values: options } = parseOptions({
@@ -71,6 +75,8 @@ const { values: options } = parseOptions({
     only: { type: 'string', default: '' },
     'typical-only': { type: 'boolean', default: false },
     readme: { type: 'boolean', default: false },
+    tail: { type: 'boolean', default: false },
+    requests: { type: 'string' },
     'no-typical': { type: 'boolean', default: false },
     cluster: { type: 'boolean', default: false },
     'cluster-only': { type: 'boolean', default: false },
@@ -132,8 +138,11 @@ for (const name of ['read-latency', 'time-limit', 'columns', 'keep', 'port'])
 if (options.cold && process.getuid?.() !== 0)
   fail('--cold needs root on Linux, for cgroups, mounts and loop devices')
 if (options.cold && options.docs) fail('--cold has no table that --docs writes')
-if (options.containers && options.docs && options.only !== '')
-  fail('--containers --docs writes the whole table: omit --only')
+const pooledMode = ['tail', 'containers'].find((mode) => options[mode])
+if (options.requests !== undefined && pooledMode === undefined)
+  fail('--requests needs --tail or --containers')
+if (pooledMode !== undefined && options.docs && options.only !== '')
+  fail(`--${pooledMode} --docs writes the whole table: omit --only`)
 if (!(rounds >= 1) || !(seconds > 0)) fail('--rounds and --seconds: numbers above 0')
 if (!(Number.isInteger(keys) && keys >= 100)) fail('--keys: a whole number from 100 on')
 
@@ -153,6 +162,12 @@ const { started } = await import('./started.mjs')
 const { endGenerators, streamLoadsOf } = await import('./streams.mjs')
 const { v2LoadsOf, v2WaitsOf } = await import('./v2-loads.mjs')
 const { clusterLoadsOf, loadsOf, measure, medianOf, put, value } = await import('./loads.mjs')
+const { PUBLISHED_REQUESTS_MIN } = await import('./pooled-rounds.mjs')
+
+const requests = Number(options.requests ?? PUBLISHED_REQUESTS_MIN)
+if (!(Number.isInteger(requests) && requests >= 1)) fail('--requests: a whole number from 1 on')
+if (options.docs && requests < PUBLISHED_REQUESTS_MIN)
+  fail(`--docs needs at least ${PUBLISHED_REQUESTS_MIN} requests: omit --requests`)
 
 /** How many leaders are killed to measure failover. */
 const LEADERS_LOST = 7
@@ -241,7 +256,7 @@ async function measureWithoutLeader(clusters) {
 }
 
 if (
-  !['typical-only', 'readme', 'beside', 'scale', 'containers', 'cold', 'faults'].some(
+  !['typical-only', 'readme', 'tail', 'beside', 'scale', 'containers', 'cold', 'faults'].some(
     (mode) => options[mode],
   ) &&
   !isInstalled('h2load')
@@ -273,9 +288,23 @@ const report = {
 if (options.readme) {
   if (theirs === undefined) fail('--readme needs --etcd, such as --etcd 3.7.5')
   const typical = await measureWorkloads(servers, { rounds, seconds, only: '', readme: true })
-  const lines = headlinesOf({ ...report, ...(typical ?? fail('--readme needs Go')) })
+  report.typical = { ...report, ...(typical ?? fail('--readme needs Go')) }
+  process.stdout.write(`${tableOf(report)}\n`)
+  if (options.docs) replaceTable(join(root, 'README.md'), headlinesOf(report.typical))
+  process.exit(0)
+}
+
+if (options.tail) {
+  const { measureTail } = await import('./tail.mjs')
+  const generator = buildGoClient('workload') ?? fail('--tail needs Go')
+  const { lines, headlines } = await measureTail(servers, generator, report, { ...options, requests }).catch(
+    (error) => fail(error.message),
+  )
   process.stdout.write(`${lines}\n`)
-  if (options.docs) replaceTable(join(root, 'README.md'), lines)
+  if (options.docs) {
+    replaceTable(join(root, 'docs', 'reference', 'measurements.md'), lines, 'tail')
+    replaceTable(join(root, 'README.md'), headlines, 'tail')
+  }
   process.exit(0)
 }
 
@@ -287,7 +316,7 @@ if (options.scale) {
 if (options.containers) {
   const { measureContainers } = await import('./containers.mjs')
   const generator = buildGoClient('workload') ?? fail('--containers needs Go')
-  const lines = await measureContainers(servers, generator, report, options).catch((error) =>
+  const lines = await measureContainers(servers, generator, report, { ...options, requests }).catch((error) =>
     fail(error.message),
   )
   process.stdout.write(`${lines}\n`)

@@ -23,7 +23,7 @@ export function table(head, rows) {
 }
 
 /** Shortens `etcd Version: 3.4.23` to `etcd 3.4.23`. */
-const nameOf = (etcd) => etcd.replace(' Version:', '')
+export const nameOf = (etcd) => etcd.replace(' Version:', '')
 
 /** Returns the name of a load with its concurrency. */
 export function labelOf({ name, inFlight }) {
@@ -71,7 +71,13 @@ const TYPICAL_METHOD =
   'The *steady* load resembles that of Kubernetes: requests at random times, half gets and half guarded updates, one in\n' +
   '200 a list of 500 keys, and ten prefix watchers with previous values. CPU time is per request and for all members\n' +
   'together, or a share of one core when idle. Memory is anonymous resident memory at the end of a round. A round takes\n' +
-  'at least 10 s at 200 requests per second, and 15 s at 10.'
+  'at least 15 s at 10 requests per second.'
+
+/** The manual has this load from `--tail` only. */
+const POOLED_LOAD = 'steady, 200 per second'
+const SHORT_ROUNDS_NOTE =
+  'At 200 requests per second, a round has only 2,000 requests, so its p99 does not show which server is ahead.\n' +
+  '`--tail` measures that, and `--docs` writes these rows only with it.'
 
 function typicalLoads({ typical }) {
   if (typical === undefined) return []
@@ -80,6 +86,7 @@ function typicalLoads({ typical }) {
     '## Typical loads',
     conditions(typical),
     TYPICAL_METHOD,
+    ...([...fresh, ...warm].some(({ name }) => name === POOLED_LOAD) ? [SHORT_ROUNDS_NOTE] : []),
     ...(fresh.length === 0
       ? []
       : [
@@ -289,27 +296,27 @@ export function tableOf(report) {
   return [...typicalLoads(report), ...others, ceilingsOf(report) ?? []].flat().join('\n\n')
 }
 
-/** Returns the section on the typical loads, or undefined if they were not measured. */
-export const typicalOf = (report) => report.typical && typicalLoads(report).join('\n\n')
+/** Returns the manual's section on the typical loads, or undefined if they were not measured. */
+export function typicalOf({ typical }) {
+  if (typical === undefined) return undefined
+  const [fresh, warm] = [typical.fresh, typical.warm].map((rows) =>
+    rows.filter(({ name }) => name !== POOLED_LOAD),
+  )
+  return typicalLoads({ typical: { ...typical, fresh, warm } }).join('\n\n')
+}
 
 /** Returns the section on failover, or undefined if it was not measured. */
 export const failoverOf = (report) =>
   report.withoutLeader && [...failover(report), `Measured on ${setupOf(report)}.`].join('\n\n')
 
-/** Returns the README's summary as Markdown, or undefined if the report compares none of its figures. */
+/** Returns the README's table of throughput as Markdown, or undefined if the report compares none of its figures. */
 export function headlinesOf({ warm, machine, etcd }) {
-  const steady = 'steady, 200 per second'
-  const perMember = (bytes) => mebibytes(bytes / 3)
   const rows = [
-    ['Kubernetes-like load, 200 requests per second: CPU time per request', steady, 'cpuUsPerCall', time],
-    ['the same: median latency', steady, 'p50Us', time],
-    ['the same: p99 latency', steady, 'p99Us', time],
-    ['the same: anonymous memory per member', steady, 'anonymousBytes', perMember],
-    ['gets per second, 64 in flight', 'get, 64 in flight', 'rate', count],
-    ['puts of 2 KiB per second, 64 in flight', 'put of 2 KiB, 64 in flight', 'rate', count],
-  ].flatMap(([title, load, field, format]) => {
+    ['gets per second', 'get, 64 in flight'],
+    ['puts of 2 KiB per second', 'put of 2 KiB, 64 in flight'],
+  ].flatMap(([title, load]) => {
     const results = warm.find((row) => row.name === load && row.setup === 'three members')?.results
-    return results?.etcd ? [[title, format(results.etcd[field]), format(results['etcd-ts'][field])]] : []
+    return results?.etcd ? [[title, count(results.etcd.rate), count(results['etcd-ts'].rate)]] : []
   })
-  return rows.length === 0 ? undefined : table([machine, nameOf(etcd), 'etcd-ts'], rows)
+  return rows.length === 0 ? undefined : table([`64 in flight; ${machine}`, nameOf(etcd), 'etcd-ts'], rows)
 }

@@ -22,7 +22,7 @@ const IDLE_SECONDS = 30
 const FLAGS = [`--quota-backend-bytes=${16 * 2 ** 30}`]
 
 const fill = { name: 'first fill, 64 in flight', flags: { load: 'fill' } }
-/** @param secondsMin the length of a round, which must hold enough requests for its figures to repeat */
+/** @param secondsMin the length of a round, which must hold enough requests for its median and CPU time to repeat */
 const steadyAt = (rate, secondsMin) => ({
   name: `steady, ${rate.toLocaleString('en-US')} per second`,
   flags: { load: 'steady', rate },
@@ -47,7 +47,7 @@ const setups = [
   { members: 3, tls: 'mutual', isWarmOnly: true, loads: [...steady, put] },
 ]
 
-/** The loads of the README's table, which are few so that several runs can be compared. */
+/** The loads of the README's tables, which are few so that several runs can be compared. */
 const readmeSetup = { members: 3, isWarmOnly: true, loads: [steady[0], reads[0], put] }
 
 /**
@@ -180,7 +180,7 @@ export async function runLoad(generator, cluster, flags, length) {
     return (count) => pids.map((pid, i) => ((secondsOf(pid) - before[i]) * 1e6) / count)
   })
   child.stdin.write('\n')
-  const { count, seconds, p50Us, p99Us } = JSON.parse(await nextLine())
+  const { count, seconds, ...latencies } = JSON.parse(await nextLine())
   const membersUs = processes(count)
   const cpu = {
     cpuUsPerCall: membersUs.reduce((sum, us) => sum + us),
@@ -190,7 +190,7 @@ export async function runLoad(generator, cluster, flags, length) {
   const anonymousBytes = cluster.anonymousBytes()
   child.stdin.end()
   await exited
-  return { rate: count / seconds, ...cpu, p50Us, p99Us, anonymousBytes }
+  return { rate: count / seconds, ...cpu, ...latencies, anonymousBytes }
 }
 
 /** Discards the history of a round, and waits until every member has done so. */
@@ -205,7 +205,7 @@ async function compact(cluster) {
   await cluster.calm()
 }
 
-async function discard(cluster) {
+export async function discard(cluster) {
   await cluster.stop()
   cluster.remove()
 }

@@ -1,7 +1,8 @@
 // Runs one round of a load with etcd's Go client, over keys with incompressible values. See -help for the flags.
 //
 // It prepares the load, prints "ready" and waits for a line of input, so that the caller can measure the members during
-// the round alone. Then it prints {"count", "seconds", "p50Us", "p99Us"}, and exits at the end of its input.
+// the round alone. Then it prints {"count", "seconds", "p50Us", "p99Us"}, with -latencies also
+// "latenciesUs", and exits at the end of its input.
 package main
 
 import (
@@ -35,8 +36,9 @@ var (
 	valueBytes = flag.Int("value-bytes", 2048, "size of a value")
 	inFlight   = flag.Int("in-flight", 64, "concurrent requests, unless -rate is given")
 	rate       = flag.Int("rate", 0, "requests per second, sent whether or not earlier ones have completed")
-	requests   = flag.Int("requests", 0, "ends a round without -rate after this many requests, instead of after -seconds")
+	requests   = flag.Int("requests", 0, "ends a round after this many requests, instead of after -seconds")
 	seconds    = flag.Float64("seconds", 5, "length of the round; fill ends when every key is written")
+	printsAll  = flag.Bool("latencies", false, "also prints the latency of every request")
 )
 
 const (
@@ -141,10 +143,10 @@ func (l *latencies) time(request func(int), n int) {
 }
 
 // Sends requests at random times, as independent clients do.
-func atRate(request func(int), took *latencies, length time.Duration) {
+func atRate(request func(int), took *latencies, isDone func(n int, elapsed time.Duration) bool) {
 	var pending sync.WaitGroup
 	began := time.Now()
-	for n, due := 0, time.Duration(0); due < length; n++ {
+	for n, due := 0, time.Duration(0); !isDone(n, due); n++ {
 		time.Sleep(due - time.Since(began))
 		pending.Go(func() { took.time(request, n) })
 		due += time.Duration(rand.ExpFloat64() * float64(time.Second) / float64(*rate))
@@ -152,12 +154,13 @@ func atRate(request func(int), took *latencies, length time.Duration) {
 	pending.Wait()
 }
 
-func saturating(request func(int), took *latencies, isDone func(n int) bool) {
+func saturating(request func(int), took *latencies, isDone func(n int, elapsed time.Duration) bool) {
+	began := time.Now()
 	var next atomic.Int64
 	var workers sync.WaitGroup
 	for range *inFlight {
 		workers.Go(func() {
-			for n := int(next.Add(1) - 1); !isDone(n); n = int(next.Add(1) - 1) {
+			for n := int(next.Add(1) - 1); !isDone(n, time.Since(began)); n = int(next.Add(1) - 1) {
 				took.time(request, n)
 			}
 		})
@@ -195,27 +198,35 @@ func main() {
 	input := bufio.NewReader(os.Stdin)
 	must(input.ReadString('\n'))
 
+	if *load == "fill" {
+		*requests = *keys
+	}
+	isDone := func(n int, elapsed time.Duration) bool {
+		if *requests > 0 {
+			return n >= *requests
+		}
+		return elapsed.Seconds() >= *seconds
+	}
 	var took latencies
-	began, length := time.Now(), time.Duration(*seconds*float64(time.Second))
-	switch {
-	case *rate > 0:
-		atRate(request, &took, length)
-	case *load == "fill":
-		saturating(request, &took, func(n int) bool { return n >= *keys })
-	case *requests > 0:
-		saturating(request, &took, func(n int) bool { return n >= *requests })
-	default:
-		saturating(request, &took, func(int) bool { return time.Since(began) > length })
+	began := time.Now()
+	if *rate > 0 {
+		atRate(request, &took, isDone)
+	} else {
+		saturating(request, &took, isDone)
 	}
 	elapsed := time.Since(began).Seconds()
 	finish()
 	slices.Sort(took.all)
 	count := len(took.all)
-	fmt.Printf("%s\n", must(json.Marshal(map[string]float64{
-		"count":   float64(count),
+	result := map[string]any{
+		"count":   count,
 		"seconds": elapsed,
 		"p50Us":   took.all[count/2],
 		"p99Us":   took.all[count*99/100],
-	})))
+	}
+	if *printsAll {
+		result["latenciesUs"] = took.all
+	}
+	fmt.Printf("%s\n", must(json.Marshal(result)))
 	must(io.Copy(io.Discard, input))
 }
