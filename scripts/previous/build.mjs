@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { root } from '../setup.mjs'
 
 /** The commit of the previous release. When it changes, empty the list in exceptions.mjs. */
-const COMMIT = 'ec1c96d247c9396794281bf1751876b6b04fed9c'
+const COMMIT = 'f97607b73000f7b34c460e5c53818e32f7b21012'
 
 /** The root of the built tree, if it exists. */
 export const previousRoot = join(
