@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Member } from '@etcd-ts/client/web'
-import { type MemberChange, type Quorum, quorumAfter } from './quorum.ts'
+import type { MemberView } from './member-views.ts'
+import { type MemberChange, type Quorum, majoritySiteAfter, quorumAfter } from './quorum.ts'
 
 const [a, b, c, learner] = [1n, 2n, 3n, 4n].map((id): Member => ({
   id,
@@ -29,3 +30,9 @@ for (const [name, change, away, votes] of cases) {
     assert.deepEqual(quorumAfter(members, change), votes)
   })
 }
+
+void test('a new voter without a site may give either of two equal sites a majority', () => {
+  const members = ['A', 'A', 'B', 'B'].map((site) => ({ site, isLearner: false }) as MemberView)
+  assert.equal(majoritySiteAfter(members, { adds: 'voter', site: '' }), 'A')
+  assert.equal(majoritySiteAfter(members, { adds: 'voter', site: 'C' }), undefined)
+})

@@ -47,6 +47,6 @@ export function majoritySiteAfter(members: readonly MemberView[], change: Member
       [change.removes].filter(({ isLearner }) => !isLearner),
       down,
     )
-  if (change.adds === 'learner' || !change.site) return undefined
-  return majorityAfter(members, [{ isLearner: true, site: change.site }], down)
+  if (change.adds === 'learner') return undefined
+  return majorityAfter(members, [{ isLearner: true, ...(change.site && { site: change.site }) }], down)
 }
