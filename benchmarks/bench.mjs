@@ -274,6 +274,8 @@ if (options.beside !== undefined) {
 
 const etcd = theirEtcd()
 const theirs = etcd === undefined ? undefined : new Server('etcd', [etcd])
+if (pooledMode !== undefined && options.docs && theirs === undefined)
+  fail(`--${pooledMode} --docs needs --etcd, such as --etcd 3.7.5`)
 const servers = theirs === undefined ? [ours] : [theirs, ours]
 const baselines = options.baseline === undefined ? [] : [{ name: 'baseline', command: [options.baseline] }]
 const report = {

@@ -132,8 +132,8 @@ async function measure(label, servers, requests) {
       puts: await server.run({ load: 'put' }, PEAK_SECONDS),
     }
     results.push([server.name, figures])
-    await server.discard()
   }
+  for (const server of servers) await server.discard()
   return Object.fromEntries(results)
 }
 
