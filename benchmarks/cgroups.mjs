@@ -34,15 +34,23 @@ export function ownCgroup(controller) {
 /** The directory of the cgroup that is created with this name. */
 export const cgroupOf = (parent, name) => join(parent, `etcd-ts-${process.pid}-${name}`)
 
+/** @type {string[]} */
+const created = []
+
+function removeCreated() {
+  for (const cgroup of created) {
+    // A cgroup is busy until its process has gone.
+    while (readFileSync(join(cgroup, 'cgroup.procs'), 'utf8') !== '');
+    rmdirSync(cgroup)
+  }
+}
+
 /** @param limit its value by the name of its file, in v2 and in v1 */
 function create(parent, name, limit) {
   const cgroup = cgroupOf(parent, name)
   mkdirSync(cgroup)
-  // This runs after the handler of started.mjs, which kills the servers. A cgroup is busy until its process has gone.
-  process.once('exit', () => {
-    while (readFileSync(join(cgroup, 'cgroup.procs'), 'utf8') !== '');
-    rmdirSync(cgroup)
-  })
+  // This runs after the handler of started.mjs, which kills the servers.
+  if (created.push(cgroup) === 1) process.once('exit', removeCreated)
   const file = Object.keys(limit).find((each) => existsSync(join(cgroup, each)))
   if (file === undefined) throw new Error(`cgroups in ${parent} have no ${Object.keys(limit).join(' or ')}`)
   writeFileSync(join(cgroup, file), String(limit[file]))

@@ -87,27 +87,25 @@ const mebibytesPerMember = ({ anonymousBytes }, members) => count(anonymousBytes
 
 /** @param {Row[]} rows @param {Report} report */
 function tableOf(rows, report) {
-  /** @type {[title: string, format: (pooled: Pooled, setup: Setup) => string][]} */
+  /** @type {[title: string, format: (pooled: Pooled) => string][]} */
   const columns = [
     ['CPU time', ({ cpuUsPerCall }) => time(cpuUsPerCall)],
     ['p50', ({ p50Us }) => time(p50Us)],
     ['p99', ({ p99Us }) => time(p99Us)],
     ['p99.9', ({ p999Us }) => time(p999Us)],
     ['p99 of single rounds', spreadOf],
-    // That of new members depends on the moment: see new-members.mjs.
-    ['MiB per member', (pooled, { members, isNew }) => (isNew ? '-' : mebibytesPerMember(pooled, members))],
   ]
-  const cells = rows.map(({ setup, results }) => [
-    setup.label,
-    ...columns.map(([, format]) =>
-      pair(results.etcd, results['etcd-ts'], (/** @type {Pooled} */ pooled) => format(pooled, setup)),
-    ),
+  const cells = rows.map(({ setup: { label, members, isNew }, results: { etcd, 'etcd-ts': ours } }) => [
+    label,
+    ...columns.map(([, format]) => pair(etcd, ours, format)),
+    // The memory of new members depends on the moment: see new-members.mjs.
+    isNew ? '' : pair(etcd, ours, (/** @type {Pooled} */ pooled) => mebibytesPerMember(pooled, members)),
   ])
   return (
     `Measured on ${setupOf(report)}.\n` +
     `Each row pools ${count(rows[0]?.results['etcd-ts']?.requests)} requests per server, in alternating rounds of ` +
     `${count(ROUND_REQUESTS)}. A cell with two values is **etcd / etcd-ts**.\n\n` +
-    table(['cluster', ...columns.map(([title]) => title)], cells)
+    table(['cluster', ...columns.map(([title]) => title), 'MiB per member'], cells)
   )
 }
 
