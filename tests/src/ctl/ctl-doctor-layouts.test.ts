@@ -69,7 +69,7 @@ void suite('etcdctl doctor', { concurrency: 2 }, () => {
       return String((await operator.finds(['unreachable m2'])).findings[0]!['advice'])
     }
     assert.match(await adviceWith(at('B')), /member add.*too many learners for that, remove m5/)
-    assert.match(await adviceWith(CALM), /Do that only if m5 is at site A/)
+    assert.match(await adviceWith(CALM), /Do that only if m5 is at site A.*member promote/)
     assert.doesNotMatch(await adviceWith(at('A')), /only if|too many/)
     const halfway = await operator.finds(['unreachable m2'])
     assert.match(String(halfway.findings[0]!['advice']), new RegExp(`member promote ${hexId(m5.id)}`))
