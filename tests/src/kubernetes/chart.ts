@@ -59,7 +59,8 @@ scenario('every variant passes helm lint and the strict validation of the API se
 scenario('two aliases never share a name', async (t) => {
   const parent = makeTempDir(t, 'parent')
   cpSync(CHART, join(parent, 'charts/etcd-ts'), { recursive: true })
-  const dependencies = ['a', 'b'].map((alias) => ({ name: 'etcd-ts', version: '*', alias }))
+  // `*` would not match a release candidate, and Helm would ignore the aliases.
+  const dependencies = ['a', 'b'].map((alias) => ({ name: 'etcd-ts', version: '>=0.0.0-0', alias }))
   writeFileSync(
     join(parent, 'Chart.yaml'),
     JSON.stringify({ apiVersion: 'v2', name: 'parent', version: '1.0.0', dependencies }),
