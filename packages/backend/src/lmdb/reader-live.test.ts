@@ -118,6 +118,7 @@ void test('a reader keeps pages from being reused until its process is killed', 
   }
 })
 
+// A rare failure with "is used twice" is in known-issues.md: `readMeta` is not atomic, and can pair a commit with an older free list.
 void test('a reader beside a stream of commits sees whole commits, and undoes none', async (t) => {
   const path = join(directory(t), 'db')
   commitRows(path, 0, 100)
