@@ -18,7 +18,7 @@ const run = (program, ...args) => execFileSync(program, args, { encoding: 'utf8'
 
 export function compileVolume() {
   mkdirSync(dirname(PROGRAM), { recursive: true })
-  run('cc', '-O2', '-o', PROGRAM, SOURCE)
+  run('cc', '-std=gnu23', '-O2', '-o', PROGRAM, SOURCE)
 }
 
 /** Creates a sparse image with the contents of a directory. @type {(directory: string, image: string, bytes: number) => void} */

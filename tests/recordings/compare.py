@@ -32,6 +32,7 @@ STATS_KEYS = {
 }
 TIME_KEYS = {"took", "uptime", "startTime", "expiration", "ts"}
 BYTES_KEYS = {"key", "value", "range_end", "name"}
+NOT_PROTOBUF = (ValueError, IndexError)
 LOG_LINE = re.compile(
     r'^(\{"level":|stty: |\[WARNING\] |\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+ [A-Z] \| '
     r"|\d{4}/\d\d/\d\d \d\d:\d\d:\d\d |raft\d{4}/"
@@ -210,7 +211,7 @@ class Masker:
                 chunk, position = raw[position : position + length], position + length
                 try:
                     fields.append((number, self.protobuf(chunk) if chunk else ""))
-                except (ValueError, IndexError):
+                except NOT_PROTOBUF:
                     text = chunk.decode("utf-8", "replace")
                     fields.append((number, re.sub(r"\b127\.0\.0\.1:(\d+)", self.port, text)))
             else:
@@ -239,7 +240,7 @@ class Masker:
             try:
                 fields = self.protobuf(raw)
                 return sorted(fields, key=json.dumps) if "order" in line.get("vary", []) else fields
-            except (ValueError, IndexError):
+            except NOT_PROTOBUF:
                 return text
         try:
             documents = (

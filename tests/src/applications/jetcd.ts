@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { ServerProcess, findProgram, makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
 
 const run = promisify(execFile)
-const skip = findProgram('mvn') === undefined && 'install Maven and a JDK, version 17 or later'
+const skip = findProgram('mvn') === undefined && 'install Maven and a JDK, version 25 or later'
 
 void test("jetcd's calls return what a Java program expects", { skip }, async (t) => {
   const options = { cwd: join(repositoryRoot, 'tests', 'jetcd') }
