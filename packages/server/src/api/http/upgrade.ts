@@ -5,6 +5,30 @@ export function isWebSocketUpgrade({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket'
 }
 
+interface ParsedSocket extends Duplex {
+  readonly parser: {
+    onIncoming: (request: IncomingMessage & { upgrade: boolean }, keepsAlive: boolean) => number
+  }
+}
+
+/** The result of `onIncoming` with which the parser stops after the headers. */
+const STOP_AFTER_HEADERS = 2
+
+/**
+ * Leaves the body of an upgrade request on the socket, where `serveWithoutUpgrade` needs it. Node 26 would consume it.
+ * Declining the upgrade with `shouldUpgradeCallback` would lose the requests that arrive in the same read.
+ *
+ * Call this right after node:http has taken the socket.
+ */
+export function keepUpgradeBodies(socket: Duplex): void {
+  const { parser } = socket as ParsedSocket
+  const { onIncoming } = parser
+  parser.onIncoming = (request, keepsAlive) => {
+    const result = onIncoming(request, keepsAlive)
+    return request.upgrade ? STOP_AFTER_HEADERS : result
+  }
+}
+
 const UPGRADE_HEADERS: ReadonlySet<string> = new Set(['upgrade', 'connection', 'http2-settings'])
 
 /**

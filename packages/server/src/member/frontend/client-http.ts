@@ -26,7 +26,12 @@ import type {
 import { sendMetrics } from '../../api/http/metrics-page.ts'
 import { type PprofParts, handlePprof } from '../../api/http/pprof.ts'
 import { type RequestTarget, sendBadRequest, parseTarget, redirectsToClean } from '../../api/http/target.ts'
-import { isWebSocketUpgrade, rejectWebSocket, serveWithoutUpgrade } from '../../api/http/upgrade.ts'
+import {
+  isWebSocketUpgrade,
+  keepUpgradeBodies,
+  rejectWebSocket,
+  serveWithoutUpgrade,
+} from '../../api/http/upgrade.ts'
 import { type VersionParts, handleVersion } from '../../api/http/version.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { MetricsPage } from '../../common/metrics/index.ts'
@@ -234,11 +239,12 @@ export function plainV2Handler(
   }
 }
 
-/** Gateway paths can become WebSockets. All others are served without upgrading. */
+/** Prepares `server` for upgrades, and returns their handler. Gateway paths can become WebSockets. All others are served without upgrading. */
 export function clientHttpUpgrade(
   parts: ClientHttpParts,
   server: Server,
 ): (request: IncomingMessage, head: Buffer) => void {
+  server.on('connection', keepUpgradeBodies)
   return (request, head) => {
     const target = parseTarget(request.url ?? '/')
     const mayUpgrade =
