@@ -4,6 +4,7 @@
  * The other page does not tell whether it is the newer one. But every commit writes the main table, which is a single leaf,
  * with its transaction id and the digests of all rows. That leaf is all that a reader needs.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { corruptFile, isCorruptFile } from '../error.ts'
 import { DIGESTS_KEY, type Head, PAGE_BYTES, newestHead, survivingHeads } from './file.ts'
 import {
@@ -46,13 +47,22 @@ export function recoverHead(descriptor: number, path: string): Head {
 
 /** Returns `newestHead`, unless the other pages prove it wrong. */
 function confirmedHead(descriptor: number, path: string): Head {
-  const stated = newestHead(descriptor, path)
+  const stated = stableHead(descriptor, path)
   const found = findHead(descriptor, path) ?? stated
   if (found.transaction === stated.transaction && Buffer.compare(found.mainTable, stated.mainTable) === 0)
     return stated
   // They prove nothing if another process has committed meanwhile.
-  const latest = newestHead(descriptor, path)
+  const latest = stableHead(descriptor, path)
   return latest.transaction === stated.transaction ? found : latest
+}
+
+/** A read beside another process's commit can return parts of the old meta page and of the new one, so two must agree. */
+function stableHead(descriptor: number, path: string): Head {
+  for (let head = newestHead(descriptor, path); ;) {
+    const again = newestHead(descriptor, path)
+    if (isDeepStrictEqual(again, head)) return head
+    head = again
+  }
 }
 
 function findHead(descriptor: number, path: string): Head | undefined {

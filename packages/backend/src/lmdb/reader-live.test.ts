@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import fs, { mkdtempSync, rmSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -118,7 +119,39 @@ void test('a reader keeps pages from being reused until its process is killed', 
   }
 })
 
-// A rare failure with "is used twice" is in known-issues.md: `readMeta` is not atomic, and can pair a commit with an older free list.
+void test('a meta page that is read while a commit writes it is not reported as corrupt', async (t) => {
+  const path = join(directory(t), 'db')
+  const rewrite = (): unknown =>
+    execFileSync(
+      process.execPath,
+      writer(path, 'for (let i = 0; i < 10; i++) put(0, 100), await backend.commit()'),
+    )
+  rewrite()
+  const old = fs.readFileSync(path)
+  rewrite()
+  // The kernel does this too rarely for a test: the first read of each page has the old free list, in bytes 48 to 96.
+  const untouched = new Set([0, 4096])
+  const { readSync } = fs
+  const mock = t.mock.method(
+    fs,
+    'readSync',
+    (file: number, bytes: Buffer, to: number, length: number, at: number) => {
+      const count = readSync(file, bytes, to, length, at)
+      if (untouched.delete(at)) old.copy(bytes, 48, at + 48, at + 96)
+      return count
+    },
+  )
+  syncBuiltinESMExports()
+  t.after(() => {
+    mock.mock.restore()
+    syncBuiltinESMExports()
+  })
+  const file = openDataFile(path)
+  assert.equal(untouched.size, 0)
+  assert.equal(countScanned(file), 100)
+  await file.close()
+})
+
 void test('a reader beside a stream of commits sees whole commits, and undoes none', async (t) => {
   const path = join(directory(t), 'db')
   commitRows(path, 0, 100)
