@@ -28,7 +28,7 @@ jobs:
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with:
-          go-version-file: tests/etcd-3.7/go.mod
+          go-version-file: tests/apiserver/go.mod
           cache: false
       - uses: mamba-org/setup-micromamba@v2
       - if: github.ref_type == 'tag'
