@@ -25,7 +25,7 @@ const TOOLS = [`gxx_impl_${condaPlatform}=14`, `sysroot_${condaPlatform}=${RHEL_
 
 // The sources and flags are those of lmdb's binding.gyp for Node-API, in node-gyp's debug configuration. lmdb publishes that build: it
 // has the assertions, and is not optimized.
-const LMDB_RELEASE = '3.5.9'
+const LMDB_RELEASE = '3.5.12'
 const LIBLMDB = 'dependencies/lmdb/libraries/liblmdb'
 const C_SOURCES = [
   `${LIBLMDB}/mdb.c`,

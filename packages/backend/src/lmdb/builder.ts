@@ -310,7 +310,7 @@ export class DataFileBuilder {
     for (let page = 0; page < META_PAGES; page++) this.#writeAt(encodeMetaPage(page, head), page * PAGE_BYTES)
   }
 
-  /** Writes a free list with one page, because an empty one can crash lmdb-js. @see LmdbFile.seedFreeList */
+  /** Writes a free list with one page, because the lmdb-js of etcd-ts 1.0.0 can crash on an empty one. */
   #freeTable(): Buffer {
     const page = new NodePage().writeTo(this.#output, Kind.leaf)
     const table = new TableBuilder(this.#output)

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
 import { checkPages } from './check.ts'
+import { LmdbFile } from './open.ts'
 import { openLmdbBackend } from './store.ts'
 
 const ROWS = 24_000
@@ -39,4 +40,30 @@ void test('a long free list that is dropped and loaded again loses no page, and 
   await backend.close()
   checkPages(path)
   assert.ok(grownBytes < sizeBefore / 40, `the file has grown by ${grownBytes} bytes`)
+})
+
+void test('a commit to a file with an empty free list may free more pages than one entry holds', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'etcd-ts-free-list-'))
+  t.after(() => rmSync(directory, { recursive: true }))
+  const open = (path: string) =>
+    openLmdbBackend({ path, clock: systemClock, isSynced: false, onWriteFailed: assert.fail })
+  const [original, compacted] = [join(directory, 'original'), join(directory, 'compacted')]
+  const filled = open(original)
+  for (let i = 0; i < ROWS; i++) filled.put('key', keyOf(i), Buffer.alloc(900))
+  await filled.close()
+  // Development builds defragmented with LMDB's compacting copy, which has no free pages.
+  const file = new LmdbFile(original, { mapBytes: 2 ** 30 })
+  await file.root.backup(compacted, true)
+  await file.close()
+
+  const backend = open(compacted)
+  for (let i = 0; i < ROWS; i += 2) backend.delete('key', keyOf(i))
+  await backend.close()
+  checkPages(compacted)
+  const reopened = open(compacted)
+  const wrong = Array.from({ length: ROWS }, (_, i) => i).filter(
+    (i) => (reopened.peek('key', keyOf(i)) === undefined) !== (i % 2 === 0),
+  )
+  await reopened.close()
+  assert.deepEqual(wrong, [])
 })

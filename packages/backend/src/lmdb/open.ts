@@ -57,9 +57,6 @@ interface FileStats extends Stats {
   readonly free: Stats
 }
 
-/** A key that is written and removed within one transaction. */
-const SCRATCH_KEY = Uint8Array.of(0)
-
 function pagesOf(stats: Stats): number {
   return stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages
 }
@@ -186,22 +183,6 @@ export class LmdbFile implements StoreReader {
   /** Adds the digests to the current transaction, or to that of this event-loop iteration. */
   putDigests(digests: readonly Digest[]): Promise<boolean> {
     return this.root.put(DIGESTS_KEY, encodeDigests(digests))
-  }
-
-  /**
-   * Dirties a few pages so that the free list is not empty. With an empty free list, lmdb-js 3.5.9 crashes in a
-   * commit that frees more pages than one free-list entry holds: it searches for free pages in the entry that it is
-   * about to write. Only files of development builds have an empty free list.
-   */
-  seedFreeList(): void {
-    const { free } = this.#statsOf(this.root)
-    if (free.entryCount > 0) return
-    const table = this.tables[bucketIndex.meta]!
-    this.root.transactionSync(() => {
-      table.putSync(SCRATCH_KEY, SCRATCH_KEY)
-      table.removeSync(SCRATCH_KEY)
-    })
-    this.refresh()
   }
 
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {

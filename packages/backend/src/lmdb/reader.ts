@@ -21,7 +21,7 @@ export interface DataFile extends RowReader {
  * Verifies and opens a data file without modifying it or its directory. A member may be writing to it or replacing it: all
  * reads show one commit.
  *
- * This must not use LMDB. When lmdb-js 3.5.9 opens a file, even read-only, it stores the transaction id that it has read in the
+ * This must not use LMDB. When lmdb-js 3.5.12 opens a file, even read-only, it stores the transaction id that it has read in the
  * shared lock file. That undoes a commit that the member has made in between.
  *
  * @throws BackendError `bboltFile`, `foreignFile`, `corruptFile`, `openFailed`; a file system error

@@ -152,9 +152,7 @@ export class LmdbStore implements RowStore {
       prepare()
       checkPages(path, { defersKeys: this.#defersKeys })
       discardCopyOnWriteLock(path)
-      const file = this.#map(path)
-      file.seedFreeList()
-      return file
+      return this.#map(path)
     } catch (error) {
       if (error instanceof BackendError) throw error
       const cause = trueCause(path, error, lmdbDisk.space(path).freeBytes < COMMIT_BYTES)
