@@ -31,7 +31,7 @@ const LAST_REQUIRED_FIELD = new Map([
 const WIRE_TYPE = { uint64: 0, int64: 0, uint32: 0, bool: 0, enum: 0, string: 2, bytes: 2, message: 2 }
 
 function protoFiles() {
-  return readdirSync(protoDir, { recursive: true })
+  return readdirSync(protoDir, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.proto') && name !== OPTIONS_FILE)
     .sort((a, b) => (a < b ? -1 : 1))
 }

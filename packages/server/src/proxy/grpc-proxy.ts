@@ -150,6 +150,7 @@ function servicesOf(
       call.fail(statusOf(error))
     }
   }
+  // oxlint-disable-next-line typescript/no-floating-promises -- `listProxies` catches its errors
   const memberList: Method = { kind: 'unary', handle: (call) => void listProxies(call) }
   return new Map([...forwarding, [ClusterService.MemberList.path, memberList]])
 }

@@ -53,6 +53,7 @@ export class KeyWatches {
       reader: new V2Reader(response),
       check,
       admission: 'unconfirmed',
+      // oxlint-disable-next-line typescript/no-floating-promises -- `#recheck` catches its errors
       recheck: () => void this.#recheck(watch),
     }
     rechecks.add(watch)
