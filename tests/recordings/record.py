@@ -334,6 +334,8 @@ class Cluster:
         connection: http.client.HTTPConnection
         if self.scheme == "https":
             context = ssl.create_default_context(cafile=str(self.work / "certs/ca.crt"))
+            # Like those of the recordings, the CA has no key usage. Go accepts that.
+            context.verify_flags &= ~ssl.VERIFY_X509_STRICT
             context.load_cert_chain(self.work / "certs/client.crt", self.work / "certs/client.key")
             connection = http.client.HTTPSConnection(
                 "127.0.0.1", self.client_ports[i], timeout=2, context=context
