@@ -28,11 +28,15 @@ export async function createArchive(run: Run, client: Client): Promise<void> {
 /** Gets and lists keys from the whole archive, and updates those that are watched with `prev_kv`. */
 export function useArchive(run: Run, client: Client): Promise<void> {
   const { random, stop } = run
-  const keyIn = (prefixes: string[]): string => random.pick(keysUnder(random.pick(prefixes)))
+  const keyIn = (prefix: string): string => random.pick(keysUnder(prefix))
+  // In turn, so that each watcher has an event about every 13 s. Random picks leave some without one for longer than the
+  // history is kept, and such a watcher fails as compacted if it has to reconnect: see known-issues.md.
+  let updates = 0
+  const nextWatched = (): string => WATCHED_PREFIXES[updates++ % WATCHED_PREFIXES.length]!
   const steps: [weight: number, step: () => Promise<unknown>][] = [
-    [70, () => get(run, client, keyIn(PREFIXES))],
+    [70, () => get(run, client, keyIn(random.pick(PREFIXES)))],
     [10, () => list(run, client, random.pick(PREFIXES))],
-    [20, () => change(run, client, keyIn(WATCHED_PREFIXES), randomBytes(VALUE_BYTES))],
+    [20, () => change(run, client, keyIn(nextWatched()), randomBytes(VALUE_BYTES))],
   ]
   return times(WORKERS, async () => {
     while (await pause(2 * MEAN_GAP_MS * random.fraction(), stop)) await random.weighted(steps)()
