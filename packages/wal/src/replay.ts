@@ -1,8 +1,9 @@
 /** Replays a WAL and checks that its records are consistent. */
 import { join } from 'node:path'
 import { DecodeError, raftpb, walpb } from '@etcd-ts/api'
-import { type Borrowed, type Disk, endLoan } from '@etcd-ts/platform'
-import { FrameReader, RecordType } from './frame.ts'
+import type { Disk } from '@etcd-ts/platform'
+import { type FrameReader, RecordType } from './frame.ts'
+import { readFrames } from './read-frames.ts'
 import {
   type Listing,
   SEGMENT_BYTES,
@@ -11,7 +12,6 @@ import {
   listWritten,
   segmentsFrom,
 } from './segment.ts'
-import { judgeTail } from './tail.ts'
 import { WalError, type WalErrorReason, corruptAt } from './wal-error.ts'
 
 /** Identifies a snapshot by the last entry that it includes. */
@@ -214,9 +214,8 @@ function readSegments(
   sink: RecordSink,
 ): ReplayedTail {
   let tail: ReplayedTail | undefined
-  const files = new FileReader(disk)
   for (const [i, segment] of segments.entries()) {
-    tail = readSegment(files, dir, segment, tail?.crc, i === segments.length - 1 && blank.length === 0, sink)
+    tail = readSegment(disk, dir, segment, tail?.crc, i === segments.length - 1 && blank.length === 0, sink)
   }
   if (tail === undefined) throw new WalError('missing', `wal: file not found: no segment in ${dir}`)
   if (blank[0] === undefined) return tail
@@ -233,31 +232,8 @@ export function lostSegment(dir: string, { name }: SegmentName): WalError {
   return corruptAt(join(dir, name), 0, 'the segment has no records')
 }
 
-/** Reads files into one reused buffer, because faulting in fresh memory costs as much as the read itself. */
-class FileReader {
-  readonly disk: Disk
-  #memory = Buffer.alloc(0)
-
-  constructor(disk: Disk) {
-    this.disk = disk
-  }
-
-  /** @returns the content of a file, valid until the next call */
-  read(path: string): Borrowed {
-    endLoan(this.#memory)
-    const file = this.disk.open(path, 'read')
-    try {
-      const size = file.size()
-      if (size > this.#memory.length) this.#memory = Buffer.allocUnsafeSlow(size)
-      return this.#memory.subarray(0, file.readAt(this.#memory.subarray(0, size), 0))
-    } finally {
-      file.close()
-    }
-  }
-}
-
 function readSegment(
-  files: FileReader,
+  disk: Disk,
   dir: string,
   segment: SegmentName,
   crcBefore: number | undefined,
@@ -265,26 +241,17 @@ function readSegment(
   sink: RecordSink,
 ): ReplayedTail {
   const path = join(dir, segment.name)
-  const bytes = files.read(path)
-  const reader = new FrameReader(bytes, crcBefore)
-  const take = (): void => sink.take(reader, segment)
-  let problem = reader.next()
-  for (let count = 0; problem === undefined; count++) {
-    takeRecord(reader, { path, origin: 0, count }, take)
-    problem = reader.next()
-  }
-  const verdict = judgeTail({
-    bytes,
-    offset: reader.end,
-    crc: reader.crc,
-    problem,
-    lastIndex: sink.lastIndex,
+  let count = 0
+  const { offset, crc, problem, verdict } = readFrames(disk, path, crcBefore, {
+    take: (reader, origin) =>
+      takeRecord(reader, { path, origin, count: count++ }, () => sink.take(reader, segment)),
+    lastIndex: () => sink.lastIndex,
   })
-  if (verdict.kind === 'corrupt') throw corruptAt(path, reader.end, verdict.evidence)
+  if (verdict.kind === 'corrupt') throw corruptAt(path, offset, verdict.evidence)
   // A segment is synced before its successor is renamed, so only the last one can be torn.
-  if (verdict.kind === 'torn' && !isLast) throw corruptAt(path, reader.end, `${problem}, and segments follow`)
-  if (reader.end === 0 || reader.crc === undefined) throw corruptAt(path, 0, 'the segment has no records')
-  return { segment, offset: reader.end, crc: reader.crc, isTorn: verdict.kind === 'torn' }
+  if (verdict.kind === 'torn' && !isLast) throw corruptAt(path, offset, `${problem}, and segments follow`)
+  if (offset === 0 || crc === undefined) throw corruptAt(path, 0, 'the segment has no records')
+  return { segment, offset, crc, isTorn: verdict.kind === 'torn' }
 }
 
 class Collector implements RecordSink {
