@@ -50,7 +50,7 @@ export function readFrames(disk: Disk, path: string, crc: number | undefined, si
         return { offset, crc, problem, verdict: judgeTail(tail) }
       }
       const frameBytes = reader.nextFrameBytes()
-      if (reader.end + frameBytes > bytes.length) length = Math.max(READ_BYTES, SECTOR_BYTES + frameBytes)
+      if (reader.end + frameBytes > bytes.length) length = lengthFor(frameBytes)
       else if (parts.isZeroFrom(offset)) return { offset, crc, problem, verdict: { kind: 'clean' } }
       // Only the whole rest of the file tells a torn write from corruption.
       else length = Infinity
@@ -58,6 +58,11 @@ export function readFrames(disk: Disk, path: string, crc: number | undefined, si
   } finally {
     file.close()
   }
+}
+
+/** The length of a read that holds a frame. Rounding up spares slowly growing frames a new buffer each. */
+function lengthFor(frameBytes: number): number {
+  return Math.ceil((SECTOR_BYTES + frameBytes) / READ_BYTES) * READ_BYTES
 }
 
 /** Reads into one reused buffer, because faulting in fresh memory costs as much as the read itself. */
