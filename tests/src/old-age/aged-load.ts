@@ -7,8 +7,6 @@ import { times, within } from '../soak/run.ts'
 /** Every write changes this key, so that its version keeps up with the revision. */
 export const KEY = 'old'
 export const WRITE_INTERVAL_MS = 25
-/** The number of revisions in `rushTo` that share a deadline. */
-const RUSH_STEP = 1000
 
 /** Writes at a steady rate through our clients, and records what watchers receive. */
 export class AgedLoad {
@@ -39,18 +37,13 @@ export class AgedLoad {
 
   /** Writes as fast as possible. All members must be up: a write may be lost in an election, but not with its connection. */
   async rushTo(revision: number): Promise<void> {
-    const rush = async (target: number): Promise<void> => {
-      while (this.#revision < target) {
+    const rush = async (): Promise<void> => {
+      while (this.#revision < revision) {
         const error = await this.#write()
         if (error) assert.match(error.message, /^etcdserver: |proposal dropped|no response from|cut off/)
       }
     }
-    // One deadline for all writes would also fail a slow machine, and could not tell it from a hang.
-    while (this.#revision < revision) {
-      const target = Math.min(revision, this.#revision + RUSH_STEP)
-      const writing = times(32, () => rush(target))
-      await within(`the writes from revision ${this.#revision} to ${target}`, writing)
-    }
+    await within(`a write at ${revision}`, times(32, rush))
   }
 
   /** Waits until further writes have been acknowledged, and have reached all watchers but that of the endpoint `except`. */
