@@ -40,25 +40,29 @@ test('the page names a member with different data', { skip, ...tier('long') }, a
   await page.getByText('The data of m3 differs from that of the other members.').waitFor()
 })
 
-test('the page reports the failure of its member and fails over', { skip }, async (t) => {
-  const cluster = await ClusterProcess.start(t)
-  const others = cluster.members.map(({ server }) => server.clientUrl)
-  const opened = await openConsole(t, { url: others[0]!, others, path: '#/keys' })
-  const { page } = opened
-  await page.getByText('There are no keys yet.').waitFor()
-  await page.getByRole('link', { name: 'Cluster' }).click()
-  await page.getByRole('heading', { name: 'All 3 members are healthy.' }).waitFor()
-  opened.expect(/ERR_|WebSocket/)
-  await cluster.members[0]!.kill()
-  await page.getByText('will lose its quorum if another member fails').waitFor()
-  await page.getByRole('link', { name: 'Keys', exact: true }).click()
-  await page.getByRole('link', { name: 'Create the first key' }).click()
-  await page.getByLabel('Name', { exact: true }).fill('greeting')
-  await page.getByRole('button', { name: 'Continue' }).click()
-  await page.getByRole('textbox', { name: 'Value' }).fill('hello')
-  await page.getByRole('button', { name: 'Create' }).click()
-  await page.getByText(/^Saved at revision/).waitFor()
-})
+for (const role of ['leader', 'follower'])
+  test(`the page reports the failure of its member, a ${role}, and fails over`, { skip }, async (t) => {
+    const cluster = await ClusterProcess.start(t)
+    const others = cluster.members.map(({ server }) => server.clientUrl)
+    const own = role === 'leader' ? await cluster.leader() : (await cluster.followers())[0]!
+    const opened = await openConsole(t, { url: own.server.clientUrl, others, path: '#/keys' })
+    const { page } = opened
+    await page.getByText('There are no keys yet.').waitFor()
+    await page.getByRole('link', { name: 'Cluster' }).click()
+    await page.getByRole('heading', { name: 'All 3 members are healthy.' }).waitFor()
+    opened.expect(/ERR_|WebSocket/)
+    // During the election, the other members respond with `no leader` or `leader changed`, as etcd does.
+    if (role === 'leader') opened.expect(/status of 503/)
+    await own.kill()
+    await page.getByText('will lose its quorum if another member fails').waitFor()
+    await page.getByRole('link', { name: 'Keys', exact: true }).click()
+    await page.getByRole('link', { name: 'Create the first key' }).click()
+    await page.getByLabel('Name', { exact: true }).fill('greeting')
+    await page.getByRole('button', { name: 'Continue' }).click()
+    await page.getByRole('textbox', { name: 'Value' }).fill('hello')
+    await page.getByRole('button', { name: 'Create' }).click()
+    await page.getByText(/^Saved at revision/).waitFor()
+  })
 
 test('the first key can be created with the keyboard alone', { skip }, async (t) => {
   const { page } = await openConsole(t)
