@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { Etcd, type EtcdError } from '@etcd-ts/client'
 import { Code } from '@etcd-ts/grpc'
 import { ClusterProcess, eventually, realServer, ServerProcess, skipWithout } from '@etcd-ts/testkit'
+import { metricOf } from '../corruption/campaign.ts'
 import { onServers } from './on-servers.ts'
 
 onServers('members and maintenance', ({ connect, server, program }) => {
@@ -34,8 +35,8 @@ onServers('members and maintenance', ({ connect, server, program }) => {
     void test(`calls leave a ${role} that has just been cut off from the others`, async (t) => {
       const flags = ['--heartbeat-interval=50', '--election-timeout=2000']
       const cluster = await ClusterProcess.start(t, { program, flags, links: true })
-      // A member's request timeout is 9 s. It waits that long for a write that it has forwarded to the silent leader,
-      // but a lock does not.
+      // A member's request timeout is 9 s. It waits that long for a write that it has forwarded to the silent leader.
+      // Split votes can make the election as long, so a separate test shows that a lock does not wait for that timeout.
       const timeoutMs = role === 'leader' ? 17_000 : 8_000
       const etcd = connect(t, { endpoints: cluster.endpoints, timeoutMs })
       for (let i = 0; i < 6; i++) await etcd.put('a', '1')
@@ -45,7 +46,7 @@ onServers('members and maintenance', ({ connect, server, program }) => {
       const [writes] = await Promise.all([
         Promise.allSettled(keys.map((key) => etcd.put(key, '1'))),
         ...keys.map((key) => etcd.get(key)),
-        ...keys.map((key) => etcd.lock(`lock-${key}`, { timeoutMs: 8_000 })),
+        ...keys.map((key) => etcd.lock(`lock-${key}`, { timeoutMs })),
       ])
       for (const [index, write] of writes.entries()) {
         if (write.status === 'fulfilled') continue
@@ -58,6 +59,24 @@ onServers('members and maintenance', ({ connect, server, program }) => {
         assert.equal((await etcd.get('a')).value, String(i))
       }
     })
+
+  void test('a lock does not wait for a request that was forwarded to the previous leader', async (t) => {
+    // With this election timeout, only a transfer changes the leader, and a member's request timeout is 45 s. The lock
+    // gives up sooner, so it succeeds only if the client sends its request again.
+    const flags = ['--election-timeout=20000']
+    const cluster = await ClusterProcess.start(t, { program, flags, links: true })
+    const [follower, successor] = await cluster.followers()
+    const etcd = connect(t, { endpoints: follower!.endpoint })
+    await etcd.put('a', '1')
+    cluster.block(follower!, await cluster.leader())
+    const [lock] = await Promise.all([
+      etcd.lock('lock', { timeoutMs: 40_000 }),
+      eventually('the forwarded request', 40_000, async () => {
+        return (await metricOf(follower!, 'etcd_server_proposals_pending')) === 1
+      }).then(() => cluster.moveLeader(successor!)),
+    ])
+    assert.equal(lock.signal.aborted, false)
+  })
 
   void test('members come and go, and one hands over to another', async (t) => {
     const cluster = await ClusterProcess.start(t, { program })
