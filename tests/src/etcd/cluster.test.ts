@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { EventEmitter, once } from 'node:events'
 import { test } from 'node:test'
-import { Etcd, type EtcdError } from '@etcd-ts/client'
+import { type CallTrace, Etcd, type EtcdError } from '@etcd-ts/client'
 import { Code } from '@etcd-ts/grpc'
 import { ClusterProcess, eventually, realServer, ServerProcess, skipWithout } from '@etcd-ts/testkit'
-import { metricOf } from '../corruption/campaign.ts'
 import { onServers } from './on-servers.ts'
 
 onServers('members and maintenance', ({ connect, server, program }) => {
@@ -69,11 +70,17 @@ onServers('members and maintenance', ({ connect, server, program }) => {
     const etcd = connect(t, { endpoints: follower!.endpoint })
     await etcd.put('a', '1')
     cluster.block(follower!, await cluster.leader())
+    // After 2.5 s, the client waits for a new leader with a read. Both timers run in this process, so load cannot reorder them.
+    const reads = new EventEmitter()
+    const onCall = (message: unknown): void => {
+      const { path, key } = message as CallTrace
+      if (path.endsWith('/Range') && Buffer.from(key ?? []).toString() === 'forwarded/') reads.emit('read')
+    }
+    subscribe('tracing:etcd-ts:call:start', onCall)
+    t.after(() => unsubscribe('tracing:etcd-ts:call:start', onCall))
     const [lock] = await Promise.all([
-      etcd.lock('lock', { timeoutMs: 40_000 }),
-      eventually('the forwarded request', 40_000, async () => {
-        return (await metricOf(follower!, 'etcd_server_proposals_pending')) === 1
-      }).then(() => cluster.moveLeader(successor!)),
+      etcd.lock('forwarded', { timeoutMs: 40_000 }),
+      once(reads, 'read', { signal: AbortSignal.timeout(4_000) }).then(() => cluster.moveLeader(successor!)),
     ])
     assert.equal(lock.signal.aborted, false)
   })
