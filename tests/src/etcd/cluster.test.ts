@@ -36,8 +36,8 @@ onServers('members and maintenance', ({ connect, server, program }) => {
     void test(`calls leave a ${role} that has just been cut off from the others`, async (t) => {
       const flags = ['--heartbeat-interval=50', '--election-timeout=2000']
       const cluster = await ClusterProcess.start(t, { program, flags, links: true })
-      // A member's request timeout is 9 s. It waits that long for a write that it has forwarded to the silent leader.
-      // Split votes can make the election as long, so a separate test shows that a lock does not wait for that timeout.
+      // A member's request timeout is 9 s. It waits that long for a write that it has forwarded to the silent leader,
+      // but a lock does not.
       const timeoutMs = role === 'leader' ? 17_000 : 8_000
       const etcd = connect(t, { endpoints: cluster.endpoints, timeoutMs })
       for (let i = 0; i < 6; i++) await etcd.put('a', '1')
@@ -47,7 +47,7 @@ onServers('members and maintenance', ({ connect, server, program }) => {
       const [writes] = await Promise.all([
         Promise.allSettled(keys.map((key) => etcd.put(key, '1'))),
         ...keys.map((key) => etcd.get(key)),
-        ...keys.map((key) => etcd.lock(`lock-${key}`, { timeoutMs })),
+        ...keys.map((key) => etcd.lock(`lock-${key}`, { timeoutMs: 8_000 })),
       ])
       for (const [index, write] of writes.entries()) {
         if (write.status === 'fulfilled') continue
