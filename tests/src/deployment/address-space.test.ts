@@ -36,7 +36,7 @@ void describe('with little address space', { skip: process.platform !== 'linux' 
     'a member defragments and saves a snapshot, which etcdutl restores and defragments',
     tier('long'),
     async (t) => {
-      const server = await ServerProcess.start(t, { program: limitedServer(19) })
+      const server = await ServerProcess.start(t, { program: limitedServer(21) })
       const etcdctl = (...args: string[]): Promise<string> =>
         run([...ourCtlCommand(), '--endpoints', server.endpoint, '--command-timeout=60s', ...args])
       const folder = makeTempDir(t)
@@ -70,7 +70,7 @@ void describe('with little address space', { skip: process.platform !== 'linux' 
   )
 
   void test('a member at the end of its map raises NOSPACE, also under a burst, and can still delete', async (t) => {
-    const server = await ServerProcess.start(t, { program: limitedServer(2.25) })
+    const server = await ServerProcess.start(t, { program: limitedServer(3) })
     const etcd = new Etcd([server.endpoint])
     freeAfter(t, () => etcd.close())
     // Together, the writers' first values are larger than the map.
@@ -86,24 +86,26 @@ void describe('with little address space', { skip: process.platform !== 'linux' 
     await server.stop()
   })
 
-  void test('a defragmentation without room for its thread fails, and the member continues', async () => {
-    const program = `
+  // It takes two threads. V8 aborts the process if either cannot reserve its address space.
+  for (const freeMib of [128, 300, 700])
+    void test(`a defragmentation with only ${freeMib} MiB for its threads fails, and the member continues`, async () => {
+      const program = `
       const { readFileSync } = require('node:fs')
       const { Client } = require(${JSON.stringify(join(repositoryRoot, 'dist', 'client', 'index.js'))})
       const { startMember } = require(${JSON.stringify(join(repositoryRoot, 'bin', 'embedded.js'))})
       startMember().then(async (member) => {
         const client = await Client.connect({ endpoints: member.endpoints })
         const usedKib = /VmSize:\\s+(\\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))[1]
-        // Reserves all but 128 MiB, and uses no memory.
-        globalThis.reserved = new ArrayBuffer(0, { maxByteLength: ${3 * GIB} - usedKib * 1024 - 2 ** 27 })
+        // Reserves the rest, and uses no memory.
+        globalThis.reserved = new ArrayBuffer(0, { maxByteLength: ${4 * GIB} - usedKib * 1024 - ${freeMib} * 2 ** 20 })
         await client.maintenance.defragment(member.endpoints[0]).catch(({ message }) => console.log(message))
         console.log((await member.client().put('key', 'value')).revision)
         client.close()
         await member.close()
       })`
-    const output = await run(limited(3, [process.execPath, '--eval', program]))
-    assert.match(output, /not enough address space to start a thread.*ulimit -v.*\n2\n$/)
-  })
+      const output = await run(limited(4, [process.execPath, '--eval', program]))
+      assert.match(output, /not enough address space to start a thread.*ulimit -v.*\n2\n$/)
+    })
 
   void test('a program runs a cluster of three', async () => {
     const program = `

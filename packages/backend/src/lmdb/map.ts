@@ -10,12 +10,12 @@ import { BackendError } from '../error.ts'
 const MIB = 1024 * 1024
 const MAP_BYTES_MAX = 2 ** 40
 /** Address space left to Node, if possible, for its heap, buffers and threads that start later. */
-const RESERVED_BYTES = 1024 * MIB
+const RESERVED_BYTES = 2048 * MIB
 /**
  * Address space that is always left to Node. It suffices while a copy is mapped, because Node has reached its working
  * size by then and the original is unmapped soon.
  */
-const RESERVED_BYTES_MIN = 384 * MIB
+const RESERVED_BYTES_MIN = 832 * MIB
 /** The share of free address space that a file gets even if it does not need it. */
 const SPARE_SHARE = 1 / 8
 /**
