@@ -2,16 +2,14 @@
 
 /** Go ignores these. Node opens its debugger on the first, and dies of the others. */
 const IGNORED = ['SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGVTALRM', 'SIGXCPU', 'SIGIO', 'SIGPWR']
-const SIGUSR1_OF_LINUX = 10
-const HIDES_DEBUGGER = '--inspect-publish-uid=stderr'
+const SIGUSR1 = process.platform === 'linux' ? 10 : 30
 
 const ignore = () => {}
-const opensDebugger = (flag) => /^--inspect(-brk|-wait)?(=|$)/.test(flag)
 
 /** Listeners leave other listeners working, such as that of `--report-on-signal`, and no child process inherits them. */
 exports.handleSignalsLikeGo = function handleSignalsLikeGo() {
   for (const signal of IGNORED) process.on(signal, ignore)
-  keepDebuggerClosed()
+  if (process.platform !== 'win32') unblockSigusr1()
   keepIgnoringHangup()
   if (process.pid === 1) exitAsInit()
 }
@@ -22,23 +20,16 @@ exports.dieWithoutReset = function dieWithoutReset() {
 }
 
 /**
- * Deals with a SIGUSR1 that has arrived before this script.
+ * The shell at the top of a program passes `--disable-sigusr1`, so that Node opens no debugger before this script runs. The flag
+ * leaves the signal blocked, although `etcdctl lock` must pass it on.
  *
- * A standalone executable has `--disable-sigusr1`, which leaves the signal blocked, although `etcdctl lock` must pass it on.
- *
- * Node 20 rejects that flag, and the shell at the top of a program does not know Node's version. Unless NODE_OPTIONS may ask for a
- * debugger, the shell passes HIDES_DEBUGGER instead, with which only a reader of standard error learns the debugger's secret URL.
+ * Node ignores the flag's value. It is for a Node that is too old to know the flag, which prints both after "bad option" and exits.
  */
-function keepDebuggerClosed() {
-  if (Symbol.for('etcd-ts.standalone') in process) {
-    try {
-      require('./libc.js').callC('sigrelse', SIGUSR1_OF_LINUX)
-    } catch {
-      // etcdctl also runs where the addon cannot be loaded.
-    }
-  } else if (process.execArgv.includes(HIDES_DEBUGGER) && !process.execArgv.some(opensDebugger)) {
-    // Like `close` of `node:inspector`, which is slow to load. Any earlier, and the event loop would open the debugger again.
-    setImmediate(() => process._debugEnd?.())
+function unblockSigusr1() {
+  try {
+    require('./libc.js').callC('sigrelse', SIGUSR1)
+  } catch {
+    // etcdctl also runs where the addon cannot be loaded.
   }
 }
 

@@ -5,15 +5,7 @@ import { readFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import {
-  ManualScope,
-  cleanEnvironment,
-  eventually,
-  makeTempDir,
-  reservePort,
-  standalonePrograms,
-  tier,
-} from '@etcd-ts/testkit'
+import { ManualScope, cleanEnvironment, eventually, makeTempDir, reservePort, tier } from '@etcd-ts/testkit'
 import { runWell } from '../../ctl/run-tool.ts'
 import { Neighbour, WAIT } from './neighbour.ts'
 import {
@@ -155,17 +147,10 @@ void describe("Node's diagnostics", { skip: ours.skip }, () => {
   void test('SIGUSR1 during the start gives nobody a debugger', async (t) => {
     const [directory, port, debuggerPort] = [makeTempDir(t), await reservePort(t), await reservePort(t)]
     writeFileSync(join(directory, 'pause.cjs'), PAUSE)
-    const [NODE_OPTIONS, preload] = [`--inspect-port=${debuggerPort}`, `--require ${directory}/pause.cjs`]
-    // In NODE_OPTIONS, a preload would tell the shell at the top of a program that a debugger may be wanted.
-    const node = `#!/bin/sh\nexec '${process.execPath}' ${preload} "$@"`
-    writeFileSync(join(directory, 'node'), node, { mode: 0o755 })
-    const env = standalonePrograms
-      ? { NODE_OPTIONS: `${NODE_OPTIONS} ${preload}` }
-      : { NODE_OPTIONS, PATH: `${directory}:${process.env['PATH']}` }
+    const env = { NODE_OPTIONS: `--inspect-port=${debuggerPort} --require ${directory}/pause.cjs` }
     const program = new Neighbour(t, [ours.etcd, ...(await memberFlags(t, port))], { env })
     await program.output.waitFor(/paused/, WAIT)
-    const listing = await fetch(`http://127.0.0.1:${debuggerPort}/json/list`).catch(() => undefined)
-    assert.doesNotMatch((await listing?.text()) ?? '', /ws:/)
+    assert.equal(await isListening(debuggerPort), false)
     await program.ask('type go on')
     await visit(port)
     assert.equal(await isListening(debuggerPort), false)
