@@ -5,7 +5,7 @@ set -eu
 root=$(mktemp -d)
 trap 'rm -rf --one-file-system "$root"' EXIT
 chmod 755 "$root"
-packages=systemd,systemd-sysv,dbus,kmod,iproute2,procps,curl,adduser,rpm,containerd,runc,containernetworking-plugins,iptables
+packages=systemd,systemd-sysv,dbus,kmod,iproute2,procps,curl,adduser,libatomic1,rpm,containerd,runc,containernetworking-plugins,iptables
 unshare --mount debootstrap --variant=minbase --include=$packages bookworm "$root"
 chroot "$root" sh -ec '
   apt-get clean
