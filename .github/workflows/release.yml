@@ -42,7 +42,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24.24.0
+          node-version: 26.15.1
           package-manager-cache: false
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with:
@@ -135,7 +135,7 @@ jobs:
           name: release
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24.24.0
+          node-version: 26.15.1
           registry-url: https://registry.npmjs.org
       - run: npm publish "./$TARBALL" --tag "$DIST_TAG"
         env:

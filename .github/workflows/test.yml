@@ -1,4 +1,4 @@
-# The quick and ci tiers, at their short length, on each supported Node and operating system. Tests that need real etcd or a browser are
+# The quick and ci tiers, at their short length, on each supported operating system. Tests that need real etcd or a browser are
 # skipped unless the runner has them; ci.yml runs those.
 name: test
 
@@ -16,7 +16,6 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest]
-        node: [20, 22, 24, 26]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:
@@ -25,7 +24,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26.15.1
           cache: npm
       # GitHub sets CI=true, which would select the full length and make a missing program a failure.
       - run: CI=false npm test -- --all

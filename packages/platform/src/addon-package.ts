@@ -2,8 +2,9 @@ import { readFileSync } from 'node:fs'
 import { type ProgramFiles, programFiles } from './program-files.ts'
 
 /**
- * Loads a package with a native addon. Its loader tells glibc from musl by a diagnostic report, which blocks on a reverse DNS
- * lookup for each open socket. Node 20.17 and 22.11 do so even with `excludeNetwork`, so the loader gets a substitute.
+ * Loads a package with a native addon. Its loader tells glibc from musl by a diagnostic report, which waits for every
+ * thread, also for one that is stuck on a disk. So the loader gets a substitute. Without `excludeNetwork`, a report also blocks on a
+ * reverse DNS lookup for each open socket.
  */
 export function loadAddonPackage(name: Parameters<ProgramFiles['loadPackage']>[0]): unknown {
   const report = process.report as { getReport: () => object; excludeNetwork?: boolean }

@@ -110,7 +110,7 @@ export class FillingDisk {
 
   #reject({ code }: Shortage, syscall: string, path: string): Error {
     this.rejections++
-    // As in Node 20, which has no name for EDQUOT.
+    // As in Node, which has no name for EDQUOT.
     const name = code === 'EDQUOT' ? `Unknown system error -${constants.errno.EDQUOT}` : code
     const fields = { code: name, errno: -constants.errno[code], syscall, path }
     return Object.assign(new Error(`${name}: injected fault, ${syscall}`), fields)

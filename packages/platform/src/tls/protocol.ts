@@ -19,7 +19,7 @@ const SUITES_1_2 = [
   'AES128-SHA',
   'AES256-SHA',
 ].flatMap((cipher) => [`ECDHE-ECDSA-${cipher}`, `ECDHE-RSA-${cipher}`])
-/** Node 24 defaults to level 2, which rejects RSA keys below 2048 bits. Go accepts them. Bun's BoringSSL has no levels. */
+/** Node defaults to level 2, which rejects RSA keys below 2048 bits. Go accepts them. Bun's BoringSSL has no levels. */
 const SECURITY_LEVEL = 'bun' in process.versions ? [] : ['@SECLEVEL=1']
 
 /**

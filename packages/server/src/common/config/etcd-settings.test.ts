@@ -6,7 +6,6 @@ import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { recordingsDirectory, repositoryRoot } from '@etcd-ts/testkit'
-import { canReusePort } from './build-config.ts'
 import { type ProxyCommand, ineffectiveProxyFlags, proxyCommands } from './proxy-flags.ts'
 import { parseServerArguments, type ServerArguments } from './server-arguments.ts'
 
@@ -91,8 +90,8 @@ void describe("the keys of etcd's configuration file", () => {
       const outcome = outcomeOf(key, type)
       const general = key.replace(/^(Client|Peer)TLSInfo/, '*TLSInfo')
       const claim = documented(flags, key, -1) ?? documented(others, key, 0) ?? documented(others, general, 0)
-      // Its row in the manual names the systems and the releases of Node on which it works.
-      const isUnsupported = key === 'socket-options.reuse-port' && !canReusePort()
+      // Its row in the manual names the systems on which it works.
+      const isUnsupported = key === 'socket-options.reuse-port' && process.platform !== 'linux'
       assert.equal(outcome, NO_OTHER_VALUE.has(key) ? 'Refused' : isUnsupported ? 'No effect' : claim)
       if (RESTRICTS.test(key) && !DEAD_IN_ETCD.test(key)) assert.notEqual(outcome, 'No effect')
       assert.equal(
