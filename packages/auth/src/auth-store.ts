@@ -1,5 +1,6 @@
 import { ApiError, authpb, bytesOf, type etcdserverpb, isOpenEnd, textOf } from '@etcd-ts/api'
 import { type Backend, LONG_KEY_BYTES_MAX } from '@etcd-ts/backend'
+import { unpooled } from '@etcd-ts/platform/unpooled'
 import { KeyRanges } from './key-ranges.ts'
 
 /** Name of the user that must exist to enable authentication, and of the role that has every permission. */
@@ -318,13 +319,13 @@ export class AuthStore {
 
   /** Caches a copy decoded from the row, so that the cache does not retain the log entry's buffer. */
   #storeUser(user: authpb.User): void {
-    const row = authpb.User.encode(user)
+    const row = unpooled(authpb.User.encode(user))
     this.#users.set(textOf(user.name), authpb.User.decode(row))
     this.#backend.put('authUsers', user.name, row)
   }
 
   #storeRole(role: authpb.Role): void {
-    const row = authpb.Role.encode(role)
+    const row = unpooled(authpb.Role.encode(role))
     this.#roles.set(textOf(role.name), authpb.Role.decode(row))
     this.#backend.put('authRoles', role.name, row)
   }

@@ -1,4 +1,5 @@
 import { ApiError, type authpb, compareEnds, isOpenEnd } from '@etcd-ts/api'
+import { unpooledConcat } from '@etcd-ts/platform/unpooled'
 
 /** Equivalent to `Buffer.compare`, whose call overhead dominates for keys of typical length. */
 function compareKeys(a: Uint8Array, b: Uint8Array): number {
@@ -41,7 +42,11 @@ export class KeyRanges {
   constructor(permissions: readonly authpb.Permission[]) {
     const sorted = permissions.filter(hasKeys).sort((a, b) => compareKeys(a.key, b.key))
     for (const { key, rangeEnd } of sorted) {
-      const to = isOpenEnd(rangeEnd) ? undefined : rangeEnd.length > 0 ? rangeEnd : Buffer.concat([key, NEXT])
+      const to = isOpenEnd(rangeEnd)
+        ? undefined
+        : rangeEnd.length > 0
+          ? rangeEnd
+          : unpooledConcat([key, NEXT])
       const last = this.#ranges.at(-1)
       if (last === undefined || (last.to !== undefined && compareKeys(last.to, key) < 0))
         this.#ranges.push({ from: key, to })

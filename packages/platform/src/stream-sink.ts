@@ -1,5 +1,6 @@
 import type { Clock, Timer } from './clock.ts'
 import { type SharedOutput, openSharedOutput } from './shared-output.ts'
+import { unpooledCopy } from './unpooled.ts'
 
 /** Limit on output queued for a slow reader. Further lines are dropped and counted. */
 const QUEUED_BYTES_MAX = 1024 * 1024
@@ -65,8 +66,7 @@ export class StreamSink {
   }
 
   #enqueue(bytes: Buffer): void {
-    // A copy, because a small buffer would keep the whole of Node's pool alive.
-    this.#queue.push(Buffer.from(new Uint8Array(bytes).buffer))
+    this.#queue.push(unpooledCopy(bytes))
     this.#queuedBytes += bytes.length
     if (this.#retry === undefined) this.#retryLater()
   }

@@ -1,4 +1,5 @@
 import { type etcdserverpb, textOf } from '@etcd-ts/api'
+import { unpooled } from '@etcd-ts/platform/bytes'
 import { ownerRange } from '../core/concurrency/contender.ts'
 import { observeLeaders } from '../core/concurrency/leaders.ts'
 import { checkLimits, LIMITS, optionsShape } from '../options/shape.ts'
@@ -82,7 +83,13 @@ export async function campaign<Read, Written>(
   options: AcquireOptions = {},
 ): Promise<Leadership<Written>> {
   const { calls, space } = scope
-  const acquired = await acquire(calls, space.keyOf(name), space.encode(name, value), options, true)
+  const acquired = await acquire(
+    calls,
+    unpooled(space.keyOf(name)),
+    unpooled(space.encode(name, value)),
+    options,
+    true,
+  )
   // `acquire` returns undefined only if it does not wait.
   return new Leadership(scope, acquired!)
 }
@@ -107,7 +114,12 @@ export async function* leaders<Read, Written>(
   const range = (request: etcdserverpb.RangeRequestInit): Promise<etcdserverpb.RangeResponse> =>
     calls.repeatable({ signal, timeoutMs: Infinity }, (options) => calls.core.kv.range(request, options))
   try {
-    for await (const { kvs } of observeLeaders(calls.core, space.keyOf(name), signal && { signal }, range)) {
+    for await (const { kvs } of observeLeaders(
+      calls.core,
+      unpooled(space.keyOf(name)),
+      signal && { signal },
+      range,
+    )) {
       const entry = space.validEntryOf(kvs[0]!, (error) =>
         reportInvalid(error, { onInvalid }, calls.core.log),
       )

@@ -3,6 +3,7 @@
  * cannot turn an operation on one key into one on many.
  */
 import { bytesOf, EMPTY, isOpenEnd } from '@etcd-ts/api'
+import { unpooled } from '@etcd-ts/platform/bytes'
 import { prefixEnd } from '../core/services/kv.ts'
 
 /** A single key: a string, which is encoded as UTF-8, or bytes. */
@@ -24,7 +25,7 @@ export const everything: Keys = { from: EMPTY, to: undefined }
  * slash to select a directory.
  */
 export function prefix(start: Key): Keys {
-  const from = bytesOfKey(start)
+  const from = boundOf(start)
   return { from, to: endOfPrefix(from) }
 }
 
@@ -33,7 +34,12 @@ export function prefix(start: Key): Keys {
  * `to` are special, as in etcd: `''` selects only `from`, and `'\0'` sets no upper bound.
  */
 export function range(from: Key, to?: Key): Keys {
-  return { from: bytesOfKey(from), to: to === undefined ? undefined : bytesOfKey(to) }
+  return { from: boundOf(from), to: to === undefined ? undefined : boundOf(to) }
+}
+
+/** A range may be kept for long, as by a watch. */
+function boundOf(key: Key): Uint8Array {
+  return typeof key === 'string' ? unpooled(bytesOf(key)) : bytesOfKey(key)
 }
 
 export function bytesOfKey(key: Key): Uint8Array {
@@ -49,5 +55,5 @@ export function isKeys(keys: Key | Keys): keys is Keys {
 /** The smallest key greater than all keys with the prefix `start`; undefined if there is none. */
 export function endOfPrefix(start: Uint8Array): Uint8Array | undefined {
   const end = prefixEnd(start)
-  return isOpenEnd(end) ? undefined : end
+  return isOpenEnd(end) ? undefined : unpooled(end)
 }

@@ -1,4 +1,5 @@
 import { textOf } from '@etcd-ts/api'
+import { unpooled } from '@etcd-ts/platform/bytes'
 import { checkLimits } from '../options/shape.ts'
 import type { Limits } from './calls.ts'
 import { type AcquireOptions, acquire, type Acquired } from './acquire.ts'
@@ -70,7 +71,7 @@ export async function lock<Read, Written>(
   options: AcquireOptions = {},
 ): Promise<Lock> {
   // `acquire` returns undefined only if it does not wait.
-  return new Lock((await acquire(calls, space.keyOf(name), NOTHING, options, true))!)
+  return new Lock((await acquire(calls, unpooled(space.keyOf(name)), NOTHING, options, true))!)
 }
 
 export async function tryLock<Read, Written>(
@@ -78,6 +79,6 @@ export async function tryLock<Read, Written>(
   name: Key,
   options: AcquireOptions = {},
 ): Promise<Lock | undefined> {
-  const acquired = await acquire(calls, space.keyOf(name), NOTHING, options, false)
+  const acquired = await acquire(calls, unpooled(space.keyOf(name)), NOTHING, options, false)
   return acquired && new Lock(acquired)
 }

@@ -1,4 +1,5 @@
 import { etcdserverpb, mvccpb } from '@etcd-ts/api'
+import { unpooled } from '@etcd-ts/platform/bytes'
 import { RestoredError, type Timeline } from '../core/timeline.ts'
 import { isGap, type Watcher, type WatchOptions } from '../core/watch/watch-types.ts'
 import { type Entry, type Missing, missing } from './entry.ts'
@@ -174,8 +175,8 @@ export function openWatcher(
   const { key, rangeEnd } = space.selectionOf(keys)
   return calls.core.watch(
     {
-      key,
-      rangeEnd,
+      key: key && unpooled(key),
+      rangeEnd: rangeEnd && unpooled(rangeEnd),
       startRevision: BigInt(from ?? 0),
       prevKv: previous,
       fragment: true,

@@ -137,7 +137,7 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
   #keep(bytes: Buffer, start: number, end: number): void {
     const needed = this.#keptBytes + end - start
     if (this.#kept === undefined || this.#kept.length < needed) {
-      const grown = Buffer.allocUnsafe(Math.max(needed, 2 * this.#keptBytes))
+      const grown = Buffer.allocUnsafeSlow(Math.max(needed, 2 * this.#keptBytes))
       this.#kept?.copy(grown, 0, 0, this.#keptBytes)
       this.hold(grown.length - (this.#kept?.length ?? 0))
       this.#kept = grown

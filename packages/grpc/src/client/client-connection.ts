@@ -6,6 +6,7 @@ import type { Metadata } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
 import type { CallOptions } from '../call/transport.ts'
 import { Fifo } from '@etcd-ts/platform/fifo'
+import { unpooledCopy } from '@etcd-ts/platform/unpooled'
 import { FramedConnection } from '../http2/framed-connection.ts'
 import { ErrorCode, errorCodeName, Setting, STREAM_ID_MAX } from '../http2/frames.ts'
 import { HpackDecoder } from '../http2/hpack/decoder.ts'
@@ -205,7 +206,7 @@ export class ClientConnection extends FramedConnection<CallStream> {
 
   #addToCache(path: string, epoch: number, out: Buffer, from: number, to: number): void {
     if (this.#cache.size >= CACHED_BLOCKS_MAX) this.#cache.clear()
-    this.#cache.set(path, { epoch, bytes: Buffer.from(out.subarray(from, to)) })
+    this.#cache.set(path, { epoch, bytes: unpooledCopy(out.subarray(from, to)) })
   }
 
   /** Resets a call's stream. A call that is still queued only has its buffered messages discarded. */

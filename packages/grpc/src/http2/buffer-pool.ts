@@ -35,8 +35,7 @@ export class BufferPool {
 
   /** Returns a buffer of at least `bytes`, with arbitrary content. */
   take(bytes: number): Buffer {
-    if (bytes > this.#bytesMax / 2) return Buffer.allocUnsafe(bytes)
-    if (bytes < POOLED_BYTES_MIN) return Buffer.allocUnsafeSlow(bytes)
+    if (bytes < POOLED_BYTES_MIN || bytes > this.#bytesMax / 2) return Buffer.allocUnsafeSlow(bytes)
     return this.takeSpare(bytes) ?? Buffer.allocUnsafeSlow(sizeFor(bytes))
   }
 

@@ -36,7 +36,7 @@ export class HeaderAssembler {
   append(buffer: Buffer, start: number, end: number): void {
     const needed = this.length + end - start
     if (needed > this.block.length) {
-      const grown = Buffer.allocUnsafe(needed * 2)
+      const grown = Buffer.allocUnsafeSlow(needed * 2)
       this.block.copy(grown, 0, 0, this.length)
       this.block = grown
     }

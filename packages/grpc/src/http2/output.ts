@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import { endLoan } from '@etcd-ts/platform/borrowed'
 import { isCongested } from '@etcd-ts/platform/sockets'
+import { unpooledCopy } from '@etcd-ts/platform/unpooled'
 import type { Account } from '../budget/account.ts'
 import { BufferPool } from './buffer-pool.ts'
 
@@ -151,7 +152,8 @@ export class Output {
     if (at >= COPIED_BYTES_MAX && this.#isFrugal) return this.#writeFrugally(buffer, at)
     // Behind a backlog, every write would keep a whole buffer alive.
     if (this.#keepsBytes ? at < COPIED_BYTES_MAX : at < BUFFER_BYTES / 2 && socket.writableLength > 0) {
-      socket.write(Buffer.from(buffer.subarray(0, at)))
+      const bytes = buffer.subarray(0, at)
+      socket.write(socket.writableLength > 0 ? unpooledCopy(bytes) : Buffer.from(bytes))
       release(buffer, at)
     } else if (this.#keepsBytes) {
       held++

@@ -3,6 +3,7 @@ import type { Account } from '../budget/account.ts'
 import { SMALL_RESPONSE_BYTES } from '../budget/response-budget.ts'
 import { BufferPool } from './buffer-pool.ts'
 import { Fifo } from '@etcd-ts/platform/fifo'
+import { unpooled } from '@etcd-ts/platform/unpooled'
 import type { FloodGuard } from './flood-guard.ts'
 import { type FramedMessages, MESSAGE_PREFIX_BYTES } from './framed-messages.ts'
 import {
@@ -202,13 +203,17 @@ export class Sender {
   /**
    * Queues raw bytes, without a gRPC message prefix.
    *
-   * @param bytes not copied; the caller must not modify them afterwards
+   * @param bytes may be kept; the caller must not modify them afterwards
    * @returns false if the caller should stop writing until `onSendDrained`
    */
   data(stream: Stream, bytes: Buffer, endStream: boolean): boolean {
     if (bytes.length > 0) {
+      const mustWait =
+        stream.pending !== undefined ||
+        this.output.blocked ||
+        Math.min(this.window, stream.sendWindow) < bytes.length
       this.#expect(stream, bytes.length)
-      this.#append(stream, bytes, endStream)
+      this.#append(stream, mustWait ? unpooled(bytes) : bytes, endStream)
     } else if (endStream) this.endStream(stream)
     this.pump()
     return this.#acceptsMore(stream)
@@ -229,7 +234,7 @@ export class Sender {
     do {
       const leftBytes = prefixBytes + end - from
       const isPooled = leftBytes >= PIECE_BYTES
-      const piece = isPooled ? pieces.take(PIECE_BYTES) : Buffer.allocUnsafe(leftBytes)
+      const piece = isPooled ? pieces.take(PIECE_BYTES) : Buffer.allocUnsafeSlow(leftBytes)
       if (prefixBytes > 0) {
         piece[0] = 0
         writeUint32(piece, 1, end - start)
@@ -304,7 +309,7 @@ export class Sender {
    */
   trailers(stream: Stream, block: Uint8Array): void {
     if (stream.pending !== undefined) {
-      stream.pending.trailers = block
+      stream.pending.trailers = unpooled(block)
       return
     }
     this.#guard.earn()

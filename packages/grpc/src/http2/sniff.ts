@@ -1,6 +1,7 @@
 /** Distinguishes HTTP/2, HTTP/1.1 and TLS on one port. */
 import type { Socket } from 'node:net'
 import { type Clock, systemClock } from '@etcd-ts/platform/clock'
+import { unpooledConcat } from '@etcd-ts/platform/unpooled'
 import { FRAME_HEADER_BYTES, Flag, FrameType, PREFACE } from './frames.ts'
 import { HpackDecoder } from './hpack/decoder.ts'
 
@@ -30,7 +31,7 @@ export function sniff(socket: Socket, handlers: SniffHandlers, clock: Clock = sy
     socket.destroy()
   }
   const onData = (chunk: Buffer): void => {
-    seen = seen === undefined ? chunk : Buffer.concat([seen, chunk])
+    seen = seen === undefined ? chunk : unpooledConcat([seen, chunk])
     const length = Math.min(seen.length, PREFACE.length)
     const matches = PREFACE.compare(seen, 0, length, 0, length) === 0
     if (matches && length < PREFACE.length) return

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Barrier } from '@etcd-ts/platform/barrier'
+import { unpooledCopy } from '@etcd-ts/platform/unpooled'
 import type { Account, RequestMemory } from '../budget/account.ts'
 import type { Connection } from '../http2/connection.ts'
 import { ErrorCode } from '../http2/frames.ts'
@@ -70,7 +71,7 @@ export class HttpStream extends Stream implements RequestMemory {
   onData(bytes: Buffer, start: number, end: number): void {
     this.#inputBytes += end - start + CHUNK_BYTES
     this.hold(end - start + CHUNK_BYTES)
-    this.#guard(() => this.onBody?.(Buffer.from(bytes.subarray(start, end))))
+    this.#guard(() => this.onBody?.(unpooledCopy(bytes.subarray(start, end))))
   }
 
   /** Marks the delivered chunks as read, which replenishes the client's window. */

@@ -1,3 +1,4 @@
+import { unpooledCopy } from '@etcd-ts/platform/unpooled'
 import { isGrpcContentType } from '../call/content-type.ts'
 import { decodeTimeout } from '../call/grpc-timeout.ts'
 import { isBinaryName, MetadataList } from '../call/metadata.ts'
@@ -90,7 +91,7 @@ export class RequestHeadReader {
     // A block that modifies the dynamic table must be decoded every time.
     if (table.epoch === epoch) {
       this.#cache ??= new Array<CachedBlock | undefined>(CACHE_SLOTS).fill(undefined)
-      this.#cache[slot] = new CachedBlock(Buffer.from(buffer.subarray(start, end)), epoch, head)
+      this.#cache[slot] = new CachedBlock(unpooledCopy(buffer.subarray(start, end)), epoch, head)
     }
     return head
   }

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Barrier } from '@etcd-ts/platform/barrier'
 import { type Borrowed, endLoan } from '@etcd-ts/platform/borrowed'
+import { unpooledCopy } from '@etcd-ts/platform/unpooled'
 import type { Account } from '../budget/account.ts'
 import type { ResponseReader } from '../budget/response-budget.ts'
 import type { WaitingWrite } from '../budget/write-window.ts'
@@ -182,7 +183,7 @@ export class ServerStream
       this.#start(message)
       return
     }
-    this.#waiting = Buffer.from(message)
+    this.#waiting = unpooledCopy(message)
     this.connection.countWaiting(message.length)
     writes.wait(this)
   }

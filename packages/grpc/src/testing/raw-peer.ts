@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import net from 'node:net'
 import type { Socket } from 'node:net'
+import { unpooledConcat } from '@etcd-ts/platform/unpooled'
 import { PREFACE, FrameType, readUint32, writeFrameHeader, Flag } from '../http2/frames.ts'
 import { HpackDecoder } from '../http2/hpack/decoder.ts'
 import { fieldBytesMax, writePlainField } from '../http2/hpack/encoder.ts'
@@ -112,7 +113,7 @@ export class RawPeer {
   }
 
   #onData(chunk: Buffer): void {
-    this.#bytes = Buffer.concat([this.#bytes, chunk])
+    this.#bytes = unpooledConcat([this.#bytes, chunk])
     if (this.#skip > 0) {
       const skipped = Math.min(this.#skip, this.#bytes.length)
       this.#skip -= skipped

@@ -3,6 +3,8 @@
  * of every message. Browsers get `web.ts` instead, through `exports` in package.json.
  */
 
+export { unpooled } from '../unpooled.ts'
+
 /** Encodes as UTF-8. A lone surrogate becomes U+FFFD. */
 export function utf8Bytes(text: string): Uint8Array {
   return Buffer.from(text, 'utf8')

@@ -42,3 +42,8 @@ export function compareBytes(one: Uint8Array, other: Uint8Array): number {
   for (let i = 0; i < length; i++) if (one[i] !== other[i]) return one[i]! - other[i]!
   return one.length - other.length
 }
+
+/** Browsers have no buffer pool. */
+export function unpooled(bytes: Uint8Array): Uint8Array {
+  return bytes
+}

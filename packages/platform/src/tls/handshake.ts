@@ -3,6 +3,7 @@ import type { DetailedPeerCertificate, TLSSocket } from 'node:tls'
 import { type Certificate, CertificateError, isSelfIssued, parseCertificate } from './certificate.ts'
 import { type Chain, type ChainRules, findChain } from './chain.ts'
 import { hostMismatch } from './general-names.ts'
+import { unpooledCopy } from '../unpooled.ts'
 
 export interface HandshakeRules extends Omit<ChainRules, 'nowMs'> {
   /** Default: none. */
@@ -69,7 +70,7 @@ function linkedCertificates(socket: TLSSocket): readonly Certificate[] {
   let link: Partial<DetailedPeerCertificate> | null | undefined = socket.getPeerCertificate(true)
   for (; link?.raw !== undefined && !links.has(link); link = link.issuerCertificate) links.add(link)
   // In Deno, `raw` is a plain Uint8Array.
-  return [...links].map(({ raw }) => parseCertificate(Buffer.from(raw!)))
+  return [...links].map(({ raw }) => parseCertificate(unpooledCopy(raw!)))
 }
 
 /**

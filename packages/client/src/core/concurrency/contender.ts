@@ -6,6 +6,7 @@
  * by create revision, and the oldest key is the owner.
  */
 import { ApiError, bytesOf, etcdserverpb, joinBytes, mvccpb } from '@etcd-ts/api'
+import { unpooled } from '@etcd-ts/platform/bytes'
 import type { RetryPolicy } from '../retry-policy.ts'
 import { prefixEnd } from '../services/kv.ts'
 import type { TransportClient } from '../transport-client.ts'
@@ -66,9 +67,9 @@ export class Contender {
 
   constructor(client: TransportClient, name: Uint8Array, leaseId: bigint) {
     this.#client = client
-    this.#name = name
+    this.#name = unpooled(name)
     this.#leaseId = leaseId
-    this.key = joinBytes([queueOf(name).key, bytesOf(leaseId.toString(16))])
+    this.key = unpooled(joinBytes([queueOf(name).key, bytesOf(leaseId.toString(16))]))
   }
 
   /** Joins the queue by creating the key, unless it already exists. Idempotent. `retry` is for use by `Etcd`. */

@@ -3,6 +3,7 @@ import { type Account, Code, type Status, UnsentChunks } from '@etcd-ts/grpc'
 import { LocalCall, type LocalCallOptions, type LocalCaller } from '../rpc/local-call.ts'
 import { CALLER_GONE } from '../rpc/respond.ts'
 import type { Barrier, Scheduler, Task } from '@etcd-ts/platform'
+import { unpooledCopy } from '@etcd-ts/platform/unpooled'
 import type { Exchange } from './exchange.ts'
 import { errorEnding, httpStatusOf, streamErrorBody } from './json-status.ts'
 import { ChunkedJson, PIECE_BYTES } from './chunked-json.ts'
@@ -115,7 +116,7 @@ export class GatewayCall implements LocalCaller {
 
   onMessage(bytes: Uint8Array): boolean {
     if (bytes.length <= INLINE_BYTES_MAX && this.#sending === undefined) return this.#send(bytes)
-    const chunks = [Buffer.from(bytes)]
+    const chunks = [unpooledCopy(bytes)]
     if (this.#method.serverStreaming) this.#queueMessage(chunks)
     else {
       const count = this.#queue(chunks)

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Account, MemoryBudget, RequestMemory } from '@etcd-ts/grpc'
+import { unpooled } from '@etcd-ts/platform/unpooled'
 import { SocketBacklog } from './socket-backlog.ts'
 
 /** The memory of a received chunk beyond its bytes. */
@@ -38,7 +39,9 @@ export class MeteredConnection implements RequestMemory {
       // A string would stay on the heap until it is sent, next to the encoded copy that Node makes.
       const isLong = typeof data === 'string' && data.length > LONG_TEXT_CHARS
       const named = typeof encoding === 'string' ? (encoding as BufferEncoding) : undefined
-      const acceptsMore = write(isLong ? Buffer.from(data, named) : data, encoding, done)
+      // Behind a backlog, each frame header of `ws` would keep a slab alive.
+      if (typeof data !== 'string' && socket.writableLength > 0) data = unpooled(data)
+      const acceptsMore = write(isLong ? Buffer.from(data as string, named) : data, encoding, done)
       if (!acceptsMore) backlog.update()
       return acceptsMore
     }

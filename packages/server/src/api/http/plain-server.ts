@@ -2,6 +2,7 @@ import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
 import type { MemoryBudget } from '@etcd-ts/grpc'
 import type { Barrier, Clock } from '@etcd-ts/platform'
+import { unpooledConcat } from '@etcd-ts/platform/unpooled'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 import { MeteredConnection } from './metered-connection.ts'
 import { ConnectionOutput, PlainOutput } from './plain-output.ts'
@@ -86,7 +87,7 @@ class PlainConnection {
   }
 
   readonly #onData = (chunk: Buffer): void => {
-    this.#held = this.#held.length === 0 ? chunk : Buffer.concat([this.#held, chunk])
+    this.#held = this.#held.length === 0 ? chunk : unpooledConcat([this.#held, chunk])
     if (this.#isReady) this.#take()
     else if (this.#held.length > HELD_BYTES_MAX) this.#socket.pause()
   }

@@ -1,4 +1,5 @@
 import type { WebSocket } from 'ws'
+import { unpooledCopy } from '@etcd-ts/platform/unpooled'
 
 /** Bounds the memory of a client that pings without reading. */
 const UNSENT_PONGS_MAX = 60
@@ -22,7 +23,7 @@ export function respondToPings(webSocket: WebSocket): void {
   }
   webSocket.on('ping', (data: Buffer) => {
     // A view would keep the whole read alive.
-    const copy = Buffer.from(new Uint8Array(data).buffer)
+    const copy = unpooledCopy(data)
     if (unsent < UNSENT_PONGS_MAX) pong(copy)
     else latest = copy
   })

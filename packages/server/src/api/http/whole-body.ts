@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { unpooledConcat } from '@etcd-ts/platform/unpooled'
 import type { HttpRequest } from './messages.ts'
 
 /** A sender can make each chunk a single byte, so this many are merged into one. */
@@ -27,7 +28,7 @@ export function collectBody(
     bytes += chunk.length
     if (bytes <= bytesMax) {
       if (chunks.push(chunk) - merged === LOOSE_CHUNKS_MAX)
-        chunks.push(Buffer.concat(chunks.splice(merged++)))
+        chunks.push(unpooledConcat(chunks.splice(merged++)))
     } else if (bytes - chunk.length <= bytesMax) {
       chunks.length = 0
       onBody(undefined)

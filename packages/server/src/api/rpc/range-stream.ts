@@ -2,6 +2,7 @@ import { etcdserverpb, sizeOfVarint, writeVarint } from '@etcd-ts/api'
 import { Code, type Method, type Status, type StreamCall, writeChunked } from '@etcd-ts/grpc'
 import { type PackedPairs, type RangeResult, checkRange, hasFilter, isInKeyOrder } from '@etcd-ts/mvcc'
 import type { Task } from '@etcd-ts/platform'
+import { unpooledCopy } from '@etcd-ts/platform/unpooled'
 import type { ServerConfig } from '../../common/config/index.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import { NOT_READING, type RangeParts, checkPermission } from './range-responder.ts'
@@ -37,7 +38,7 @@ export function rangeStream(parts: RangeStreamParts, writer: ResponseWriter): Me
       call.onMessage = undefined
       call.onHalfClose = undefined
       try {
-        const request = etcdserverpb.RangeRequest.decode(Buffer.from(bytes))
+        const request = etcdserverpb.RangeRequest.decode(unpooledCopy(bytes))
         respond(call, request, parts, writer).catch((error: unknown) => call.end(statusOf(error)))
       } catch (error) {
         call.end(statusOf(error))

@@ -2,6 +2,7 @@
 import { closeSync, fstatSync, openSync, write, writeSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { messageOf } from '@etcd-ts/platform'
+import { unpooled } from '@etcd-ts/platform/unpooled'
 import { ConfigError } from '../config/diagnostics.ts'
 import type { Sink } from './sink.ts'
 
@@ -50,7 +51,7 @@ export class FileSink implements Sink {
       this.#dropped++
       return
     }
-    const bytes = Buffer.from(line)
+    const bytes = unpooled(Buffer.from(line))
     this.#queue.push(bytes)
     this.#queuedBytes += bytes.length
     if (!busySinks.has(this)) void this.#drain()

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import { GrpcServer, MemoryBudget, isTls, peekRequest } from '@etcd-ts/grpc'
 import type { Barrier, Timer } from '@etcd-ts/platform'
+import { unpooledConcat } from '@etcd-ts/platform/unpooled'
 import { NOT_JOINED } from '../auto-start/newcomer.ts'
 import type { ServerConfig } from '../../common/config/index.ts'
 import { phaseLine } from '../../api/http/health.ts'
@@ -89,7 +90,7 @@ export class ProbeServer {
       this.#held.delete(socket.off('close', release))
     }
     const onData = (chunk: Buffer): void => {
-      seen = Buffer.concat([seen, chunk])
+      seen = unpooledConcat([seen, chunk])
       const { protocol, path } = peekRequest(seen)
       if (protocol === 'tls' && listener.alsoTls && !isTls(socket)) {
         release()
