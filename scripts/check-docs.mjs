@@ -30,12 +30,9 @@ const PAGE = /\bdocs\/[\w./-]+\.md\b/g
 
 const { scripts = {} } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 
-/** Maps a compiled file to its source. */
-const sourceOf = (name) => name.replace(/\/dist\//, '/src/').replace(/(?<=\/src\/.*)\.js$/, '.ts')
-
 /** Whether a path, or a path with this suffix, exists. `*` matches any part of a name. */
 function exists(name, { isWhole }) {
-  const pattern = sourceOf(name).replace(/\/$/, '').replaceAll('.', '\\.').replaceAll('*', '[^/]*')
+  const pattern = name.replace(/\/$/, '').replaceAll('.', '\\.').replaceAll('*', '[^/]*')
   const whole = new RegExp(`${isWhole ? '^' : '(?:^|/)'}${pattern}$`)
   return paths.some((path) => whole.test(path))
 }
@@ -68,9 +65,7 @@ function brokenReferences(path) {
   return [
     ...all(LINK).filter((link) => !isLinkGood(link, path)),
     ...all(PATH).filter((name) => !exists(name, { isWhole: true })),
-    ...all(TEST).filter(
-      (part) => !paths.some((file) => file.endsWith('.test.ts') && file.includes(sourceOf(part))),
-    ),
+    ...all(TEST).filter((part) => !paths.some((file) => file.endsWith('.test.ts') && file.includes(part))),
     ...all(SCRIPT).filter((name) => !Object.hasOwn(scripts, name)),
     ...all(FILE).filter((name) => !exists(name.replace(/^(?:\.\.?\/)+/, ''), { isWhole: false })),
   ]

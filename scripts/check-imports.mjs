@@ -1,4 +1,4 @@
-// Enforces the dependency rules of ARCHITECTURE.md, which `tsc -b` does not check: a package imports only lower packages that
+// Enforces the dependency rules of ARCHITECTURE.md, which `tsc` does not check: a package imports only lower packages that
 // its package.json declares, a directory imports only from lower layers, and no files import each other in a cycle.
 // Usage: node scripts/check-imports.mjs [ROOT]
 import { existsSync, readFileSync, readdirSync } from 'node:fs'

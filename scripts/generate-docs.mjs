@@ -1,6 +1,6 @@
 // Writes the reference pages that are generated from the code. Each module in scripts/reference/ defines one page: it exports
 // `path`, relative to the repository root, and `render()`, which resolves to the Markdown. A module that defines several
-// pages exports `renderPages()` instead, which maps their paths to their Markdown. The modules may import compiled packages.
+// pages exports `renderPages()` instead, which maps their paths to their Markdown. The modules may import the packages.
 // Usage: node scripts/generate-docs.mjs [--check] [MODULE...]
 //   --check   write nothing, and fail if a page is out of date
 //   MODULE    a file name without its extension, such as `flags`; default: all

@@ -1,27 +1,30 @@
 // The licence notices of the packages that the programs and the console bundle. Their licences require that copies carry them.
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs'
-import { join, relative, resolve } from 'node:path'
+import { join } from 'node:path'
 
 const HEADING =
   'etcd-ts bundles the following packages. Packages that npm installs beside it carry their own notices.'
 const RULE = `\n\n${'-'.repeat(80)}\n\n`
 
+/** The directories of the packages to which the bundled files `inputs` belong. All paths are relative to the root. */
+export function bundledPackages(inputs) {
+  const directories = inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/.exec(path) ?? [])
+  return [...new Set(directories)].toSorted()
+}
+
 /**
- * Writes dist/THIRD-PARTY-NOTICES.txt, and the packages' directories to dist/bundled-packages.json for the bill of materials.
+ * Writes dist/THIRD-PARTY-NOTICES.txt, and `packages` to dist/bundled-packages.json for the bill of materials.
  *
- * @param inputs paths of all bundled files, as esbuild reports them
  * @throws Error if a package has no licence file
  */
-export function writeNotices(root, inputs) {
-  const directories = new Set(
-    inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []),
-  )
-  const notices = [...directories].map((directory) => noticeOf(resolve(directory))).toSorted()
+export function writeNotices(root, packages) {
+  const notices = packages.map((directory) => noticeOf(join(root, directory))).toSorted()
   // The addons' packages omit most licences of the libraries that are compiled into them.
-  const ofAddons = readFileSync(join(root, 'packaging', 'addon-notices.txt'), 'utf8')
-  writeFileSync(join(root, 'dist', 'THIRD-PARTY-NOTICES.txt'), [HEADING, ...notices, ofAddons].join(RULE))
-  const paths = [...directories].map((directory) => relative(root, directory)).toSorted()
-  writeFileSync(join(root, 'dist', 'bundled-packages.json'), `${JSON.stringify(paths)}\n`)
+  const ofAddons = join(root, 'packaging', 'addon-notices.txt')
+  const outputs = ['THIRD-PARTY-NOTICES.txt', 'bundled-packages.json'].map((name) => join(root, 'dist', name))
+  writeFileSync(outputs[0], [HEADING, ...notices, readFileSync(ofAddons, 'utf8')].join(RULE))
+  writeFileSync(outputs[1], `${JSON.stringify(packages)}\n`)
+  return { inputs: [ofAddons], outputs }
 }
 
 function noticeOf(directory) {

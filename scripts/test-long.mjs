@@ -1,15 +1,13 @@
-// `npm run test:long [-- --minutes N] [--kubernetes]`: the checks against the previous release, the long tier, the storage tests on
+// `npm run test:long [-- --minutes N] [--kubernetes]`: the long tier, with the checks against the previous release, the storage tests on
 // the compiled addon, the tests of processes on the standalone executables, then a round of all seeded tests with seeds that CI
 // does not try. Those are high ones, and the low ones that a test names with `lowMax`.
 // It needs the programs that `.ci/run` installs, and micromamba.
 // Further rounds with new seeds start until N minutes have passed.
 // ETCD_TS_SEED sets the first seed, and ETCD_TS_SCALE multiplies the length.
-import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { previousRoot } from './previous/build.mjs'
 import { findTestFiles } from './testing/test-files.mjs'
 
 const seeded = findTestFiles().filter(({ isSeeded }) => isSeeded)
@@ -49,8 +47,12 @@ function runTests({ scale, args }, variables = {}) {
   run({ CI: 'true', ETCD_TS_SCALE, ...variables }, ['test', '--silent', '--', ...args])
 }
 
-run({ CI: 'true' }, ['run', '--silent', 'test:previous'])
-const previous = existsSync(previousRoot) ? { ETCD_TS_PREVIOUS: join(previousRoot, 'bin', 'etcd') } : {}
+const previousEtcd = execFileSync(process.execPath, ['scripts/src/previous-release.ts'], {
+  cwd: root,
+  encoding: 'utf8',
+  stdio: ['ignore', 'pipe', 'inherit'],
+})
+const previous = { ETCD_TS_PREVIOUS: previousEtcd.trim() }
 runTests({ scale: 1, args: ['--long-cases', '--unseeded'] }, previous)
 run({ CI: 'true', ETCD_TS_SCALE: '1' }, ['run', '--silent', 'test:compiled-addon'])
 run({ CI: 'true' }, ['run', '--silent', 'test:standalone'])

@@ -41,7 +41,7 @@ function commandsIn(id) {
  *
  * @param module path in a temporary directory; the event log is written beside it
  * @param timeoutMs the process is killed when no test has started or finished for this long; 0: never. Unlike `--test-timeout`, this
- *   works alike on every Node version, and also stops a synchronous loop or a process that does not exit.
+ *   also stops a synchronous loop or a process that does not exit.
  * @returns `{ results, cpuMs }`. `results` has `{ name, suites, file, outcome }` for each test and suite. `suites` names those around
  *   it. `outcome` is `{ kind, text }` with the kind `passed`, `failed` or `skipped`; an entry that only aggregates others has none.
  *   A process that crashes or times out is one more failure, without suites and file. `cpuMs` maps each file to its CPU time.

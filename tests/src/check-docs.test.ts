@@ -27,7 +27,7 @@ for (const { name, text, missing } of [
   {
     name: 'links, paths and commands that fit',
     text: `[page](docs/there.md#what-it-says-briefly) and [site](https://example.org/docs/gone.md): \`src/frame.ts\`,
-      packages/*/src/frame.ts, packages/wal/dist/frame.test.js; npm run bench; npm test -- wal/src/frame`,
+      packages/*/src/frame.ts, packages/wal/src/frame.test.ts; npm run bench; npm test -- wal/src/frame`,
     missing: [],
   },
   { name: 'a dead link', text: '[page](docs/gone.md)', missing: ['docs/gone.md'] },

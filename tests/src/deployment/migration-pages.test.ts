@@ -41,17 +41,13 @@ void test('the compiler accepts the calls that these sections recommend', async 
     )
   assert(recommended.length > 50)
   const folder = makeTempDir(t, 'migration-pages')
-  const modulePath = join(repositoryRoot, 'packages', 'client', 'dist', 'index.d.ts')
+  const modulePath = join(repositoryRoot, 'packages', 'client', 'src', 'index.ts')
   writeFileSync(
     join(folder, 'tsconfig.json'),
     JSON.stringify({
       extends: join(repositoryRoot, 'tsconfig.base.json'),
       compilerOptions: {
-        noEmit: true,
-        composite: false,
-        declaration: false,
-        declarationMap: false,
-        sourceMap: false,
+        incremental: false,
         typeRoots: [join(repositoryRoot, 'node_modules', '@types')],
         paths: { 'etcd-ts': [modulePath] },
       },

@@ -1,7 +1,7 @@
 import type { ParserOptions } from 'prettier'
 import { parsers } from 'prettier/plugins/babel'
 
-/** Replaces the characters `[start, end)` of a compiled file. */
+/** Replaces the characters `[start, end)` of a source file. */
 export interface Mutant {
   readonly path: string
   readonly start: number
@@ -38,7 +38,7 @@ const opposites = new Map<string, string>(
 )
 const LOG_CALL = /^[\w.#]*\blogger\./
 
-/** Every mutant of a JavaScript module, in a fixed order. Log lines are left alone. */
+/** Every mutant of a module, in a fixed order. Log lines are left alone. */
 export async function mutantsOf(path: string, source: string): Promise<Mutant[]> {
   const mutants: Mutant[] = []
   const textOf = ({ start, end }: Node): string => source.slice(start, end)
@@ -58,7 +58,7 @@ export async function mutantsOf(path: string, source: string): Promise<Mutant[]>
     if (opposite && type === 'MemberExpression') add(node, opposite)
     Object.values(node).flat().filter(isNode).forEach(visit)
   }
-  const { program } = (await parsers.babel.parse(source, {} as ParserOptions)) as { program: Node }
+  const { program } = (await parsers['babel-ts'].parse(source, {} as ParserOptions)) as { program: Node }
   visit(program)
   return mutants
 }

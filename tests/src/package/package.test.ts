@@ -112,6 +112,7 @@ void test('the packages hold what they need and nothing else', () => {
       'dist/client/otel.d.ts',
       'dist/client/otel.js',
       'dist/client/shared.d.ts',
+      'dist/client/shared.js',
       'dist/client/web.d.mts',
       'dist/client/web.mjs',
       'dist/closer-worker.js',
@@ -151,6 +152,7 @@ void test('the packages hold what they need and nothing else', () => {
       'otel.js',
       'package.json',
       'shared.d.ts',
+      'shared.js',
       'web.d.mts',
       'web.mjs',
     ],
@@ -231,7 +233,7 @@ void test("the otel entry point uses the application's OpenTelemetry API", (t) =
       import otel, { instrument } from '${name}/otel'
       if (otel.instrument !== instrument) throw new Error('the default import differs')
       const span = trace.getTracer('').startSpan('')
-      trace.getTracer = () => ({ startSpan: (name) => (console.log(name), span) })
+      trace.setGlobalTracerProvider({ getTracer: () => ({ startSpan: (name) => (console.log(name), span) }) })
       instrument()
       const etcd = new Etcd(process.argv[2])
       await etcd.put('traced', '')

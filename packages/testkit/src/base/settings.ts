@@ -85,7 +85,7 @@ export async function underSeed<T>(
   variables: Readonly<Record<string, number>> = {},
 ): Promise<T> {
   // Several test files may share this process, so `argv` does not identify the caller.
-  const place = new Error().stack?.match(/file:.*\.test\.js/)?.[0]
+  const place = new Error().stack?.match(/file:.*\.test\.ts/)?.[0]
   try {
     const result = await run()
     checkInternalErrors()
@@ -98,7 +98,7 @@ export async function underSeed<T>(
       ...variables,
     }).map(([name, value]) => `${name}=${value}`)
     const path = place === undefined ? (process.argv[1] ?? '') : fileURLToPath(place)
-    const file = relative('', path).replace(/\bdist\b(.*)\.js$/, 'src$1.ts')
+    const file = relative('', path)
     throw new Error(`seed ${seed} fails; to repeat it: ${settings.join(' ')} npm test -- ${file}`, { cause })
   }
 }

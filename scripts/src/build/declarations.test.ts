@@ -1,14 +1,12 @@
+// Checks the client's type declarations, which are what editors show.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { repositoryRoot } from '@etcd-ts/testkit'
-
-// Checks the client's built type declarations, which are what editors show.
-
-const folder = join(repositoryRoot, 'packages', 'client', 'dist')
+import { emitDeclarations } from './declarations.ts'
 
 void test('every public name and method of the client says what it is for', () => {
+  const folder = join(emitDeclarations(), 'client', 'src')
   const index = readFileSync(join(folder, 'index.d.ts'), 'utf8')
   const silent: string[] = []
   for (const [, list, file] of index.matchAll(/^export (?:type )?\{ (.*?) \} from '(.*)\.ts';$/gm)) {
