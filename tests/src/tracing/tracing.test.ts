@@ -179,3 +179,14 @@ void test(
     assert.equal(server.log.lines.filter((line) => line.includes('cannot send spans')).length, 1)
   },
 )
+
+void test("OpenTelemetry's variables limit the attributes of a span", { skip }, async (t) => {
+  const receiver = await startReceiver(t)
+  const limits = { OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT: '1', OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT: '2' }
+  const env = { ...receiver.env, ...limits }
+  const cluster = await ClusterProcess.start(t, { size: 1, flags: receiver.flags, env })
+  const trace = newTrace()
+  await (await cluster.leader()).grpc.call(kv.Put, put, trace)
+  const call = (await receiver.trace(trace.id)).find(({ parentId }) => parentId === CALLER)
+  assert.deepEqual(Object.values(call!.attributes), ['gr'])
+})
