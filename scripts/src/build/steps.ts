@@ -12,7 +12,6 @@ export type Target = (typeof TARGETS)[number]
 
 /** An edit of one of these can change any bundle. */
 const BUILD_FILES = [
-  'package.json',
   'packages/*/package.json',
   'node_modules/.package-lock.json',
   'tsconfig*.json',
