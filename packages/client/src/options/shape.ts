@@ -2,7 +2,7 @@
  * Checks the objects that an application passes in. A word that is silently ignored, such as `then` for `do`, turns a
  * mistake into a wrong result. Public methods check once; internal calls do not.
  */
-import { asksForMissing, hintFor, isUnrelated } from './foreign-words.ts'
+import { asksForMissing, hintFor, isUnrelated, REMOVED } from './foreign-words.ts'
 import { describe, isRecord, KINDS } from './kinds.ts'
 
 /** A kind of value, a list of the allowed values, or the shape of a nested object. */
@@ -18,7 +18,7 @@ export type Fields<Type> = {
 /** Whether an unknown word may be ignored. */
 type Tolerance = (word: string, given: object) => boolean
 
-/** The fields that an object may have. Create one with `optionsShape`, `dataShape` or `settingsShape`. */
+/** The fields that an object may have. Create one with `optionsShape`, `dataShape`, `settingsShape` or `openShape`. */
 export class Shape {
   readonly #place: string
   readonly #kinds: ReadonlyMap<string, Kind<unknown>>
@@ -40,6 +40,7 @@ export class Shape {
     if (!isRecord(given)) throw new TypeError(`${this.#place} must be an object, not ${describe(given)}`)
     for (const word in given) {
       const kind = this.#kinds.get(word)
+      if (kind === undefined) this.#checkNotRemoved(word, given)
       if (kind === undefined && this.#tolerates(word, given)) continue
       const value = given[word]
       if (value === undefined || (value === null && kind === undefined)) continue
@@ -59,6 +60,12 @@ export class Shape {
     } catch (error) {
       return Promise.reject(error)
     }
+  }
+
+  #checkNotRemoved(word: string, given: Readonly<Record<string, unknown>>): void {
+    const name = REMOVED.get(word)
+    if (name !== undefined && this.#kinds.has(name) && (given[word] ?? null) !== null)
+      throw new TypeError(`"${word}" in ${this.#place} was removed; use "${name}" instead`)
   }
 
   #checkValue(word: string, kind: Kind<unknown>, value: unknown): void {
@@ -160,6 +167,11 @@ export function settingsShape<Settings>(
     fields,
     (word, given) => !rejected.includes(word) && !asksForMissing(word, given, names),
   )
+}
+
+/** An object of which only `fields` are checked. Other words are ignored, unless one of `fields` has replaced them. */
+export function openShape<Options>(place: string, fields: Fields<Options>): Shape {
+  return new Shape(place, fields, () => true)
 }
 
 /** Does not compare with `Object.prototype`, which is another object in a `vm` context such as Jest's. */

@@ -2,11 +2,16 @@ import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { CallOptions, Caller } from '../caller.ts'
 import type { KeepAliveOptions, KeptLease } from './kept-lease.ts'
 import { Renewals } from './renewals.ts'
+import { openShape } from '../../options/shape.ts'
 
 const { LeaseService } = etcdserverpb
 
 /** A single renewal retries transient errors for this long, so that an ordinary leader election does not fail it. */
 const ONCE_RETRY_TIMEOUT_MS = 5_000
+
+const KEEP_ALIVE = openShape<Pick<KeepAliveOptions, 'retryTimeoutMs'>>('the options of keepAlive', {
+  retryTimeoutMs: 'any',
+})
 
 /** The Lease service. */
 export class LeaseClient {
@@ -70,6 +75,7 @@ export class LeaseClient {
    * stream, which fails over when it breaks, stops responding, or its member loses the leader.
    */
   keepAlive(leaseId: bigint, options: KeepAliveOptions = {}): KeptLease {
+    KEEP_ALIVE.check(options)
     this.#renewals ??= new Renewals(this.#caller, () => {
       this.#renewals = undefined
     })

@@ -3,6 +3,7 @@ import { connectTo } from '@etcd-ts/platform/dns'
 import { type ClientTlsOptions, type TlsTarget, dialerOf } from '@etcd-ts/platform/tls'
 import type { Clock } from '../clock.ts'
 import type { Endpoint } from './endpoint.ts'
+import { settingsShape } from '../../options/shape.ts'
 
 /** TLS options. Certificates and keys are the contents of their files, in PEM or DER, not paths. */
 export interface TlsOptions extends ClientTlsOptions {
@@ -22,6 +23,30 @@ export interface DialOptions {
   /** Timeout for connecting, including the TLS handshake. */
   readonly timeoutMs: number
   readonly clock: Clock
+}
+
+/** Options of `node:tls` that restrict or identify a connection, and that the client does not have. */
+const NODE_TLS_WORDS = ['crl', 'checkServerIdentity', 'minVersion', 'ciphers', 'pfx', 'secureContext']
+const TLS = settingsShape<TlsOptions>(
+  {
+    ca: 'any',
+    cert: 'any',
+    key: 'any',
+    serverName: 'string',
+    skipVerify: 'boolean',
+    onlyOnRequest: 'boolean',
+  },
+  'tls',
+  NODE_TLS_WORDS,
+)
+
+/** Reports unusable TLS options now rather than on every connection attempt. Untyped code may pass a boolean. */
+export function tlsOf(given: TlsOptions | boolean | undefined): TlsOptions | undefined {
+  if (!given) return undefined
+  const tls = given === true ? {} : given
+  TLS.check(tls)
+  dialerOf(tls)
+  return tls
 }
 
 /** Whether a client with these TLS options connects to `endpoint` over TLS. */
