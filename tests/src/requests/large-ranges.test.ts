@@ -30,7 +30,7 @@ void describe('a range of 12 MB', () => {
 
   after(() => scope.end())
   before(async () => {
-    server = await ServerProcess.start(scope, { flags: [`--max-unread-answer-bytes=${BUDGET_BYTES}`] })
+    server = await ServerProcess.start(scope, { flags: [`--max-unread-response-bytes=${BUDGET_BYTES}`] })
     client = await Client.connect({ endpoints: [server.endpoint] })
     freeAfter(scope, () => client.close())
     for (let from = 0; from < KEYS; from += 100) {

@@ -1,6 +1,6 @@
 import { GoFlagError, parseGoFlags, splitGoFlag } from '@etcd-ts/api'
-import { ConfigError, note, REDACTED, type Note } from './diagnostics.ts'
-import { ignoredFlags } from './flag-table.ts'
+import { ConfigError, note, REDACTED, type Note, useInstead } from './diagnostics.ts'
+import { ignoredFlags, removedFlags } from './flag-table.ts'
 import { flagRow, FlagValues } from './flag-values.ts'
 
 const ignored = new Set(ignoredFlags)
@@ -45,7 +45,9 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     if (!(error instanceof GoFlagError)) throw error
     if (error.cause !== undefined && !(error.cause instanceof ConfigError)) throw error.cause
     if (error.unknownFlag === 'help' || error.unknownFlag === 'h') return { kind: 'help' }
-    return { kind: 'invalid', error: error.message }
+    const replacement = removedFlags.get(error.unknownFlag ?? '')
+    const text = replacement && useInstead(`--${error.unknownFlag}`, `--${replacement}`)
+    return { kind: 'invalid', error: text ?? error.message }
   }
 }
 

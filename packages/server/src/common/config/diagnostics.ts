@@ -39,3 +39,8 @@ export function nearestName(unknown: string, names: Iterable<string>): string | 
   }
   return nearest
 }
+
+/** The error message for a setting that must not be ignored. */
+export function useInstead(name: string, replacement: string): string {
+  return `${name} is not supported; use ${replacement} instead`
+}

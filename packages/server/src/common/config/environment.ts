@@ -2,8 +2,8 @@ import { quote } from '@etcd-ts/api'
 import { dataPaths } from '@etcd-ts/data-dir'
 import type { Disk } from '@etcd-ts/platform'
 import { noLongerSupported } from './command-line.ts'
-import { ConfigError, note, REDACTED, type Note } from './diagnostics.ts'
-import { flagTable, ignoredFlags } from './flag-table.ts'
+import { ConfigError, note, REDACTED, type Note, useInstead } from './diagnostics.ts'
+import { flagTable, ignoredFlags, removedFlags } from './flag-table.ts'
 import { flagRow, type FlagValues } from './flag-values.ts'
 import type { ServerConfig } from './server-config.ts'
 import { hintFor } from './variable-hints.ts'
@@ -70,6 +70,11 @@ export function applyEnvironment(
         'variable-value': shown,
       }),
     )
+  }
+  for (const [name, replacement] of removedFlags) {
+    if (!env[variableOf(name)]) continue
+    used.add(variableOf(name))
+    invalid = useInstead(variableOf(name), variableOf(replacement))
   }
   const shadowed = new Set([...given].map((name) => variableOf(name)))
   for (const [variable, text] of Object.entries(env)) {

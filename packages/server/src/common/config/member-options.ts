@@ -5,9 +5,9 @@
 import { quote } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
 import { type Addresses, buildConfig } from './build-config.ts'
-import { ConfigError, nearestName } from './diagnostics.ts'
+import { ConfigError, nearestName, useInstead } from './diagnostics.ts'
 import type { FeatureGates } from './feature-gates.ts'
-import { type FlagName, optionTable } from './flag-table.ts'
+import { type FlagName, optionTable, removedFlags } from './flag-table.ts'
 import { type FlagKind, type FlagRow, integerType } from './flag-types.ts'
 import { FlagValues } from './flag-values.ts'
 import type { ServerConfig } from './server-config.ts'
@@ -91,6 +91,8 @@ export function readMemberOptions(options: FlagOptions): ServerConfig {
 function setOption(values: FlagValues, name: string, value: unknown): void {
   const row = rowsByOption.get(name)
   if (row === undefined) {
+    for (const [removed, replacement] of removedFlags)
+      if (name === camelCase(removed)) throw new ConfigError(useInstead(name, camelCase(replacement)))
     const nearest = nearestName(name, rowsByOption.keys())
     throw new ConfigError(
       `unknown option ${name}${nearest === undefined ? '' : `, did you mean ${nearest}?`}`,
