@@ -76,10 +76,7 @@ export class Downgrades {
       await proposer.proposeAndWait({ downgradeInfoSet: { enabled: true, ver } })
       return version
     } catch (error) {
-      logger.warn('reject downgrade request', {
-        error: messageOf(error),
-        detail: 'cannot start the downgrade',
-      })
+      logger.warn('reject downgrade request', { error: messageOf(error) })
       throw error
     }
   }

@@ -114,11 +114,7 @@ export class CorruptionChecks {
 
   /** Compares the current hashes of all members every `intervalMs`, until `signal` aborts. */
   runPeriodic(intervalMs: number, signal: AbortSignal): Promise<void> {
-    const texts = {
-      enabled: 'enabled corruption checking',
-      failed: 'failed to check hash KV',
-      detail: 'failed to compare hashes',
-    }
+    const texts = { enabled: 'enabled corruption checking', failed: 'failed to check hash KV' }
     return this.#repeat(intervalMs, signal, texts, async () => {
       if (this.#parts.loop.isLeader) await this.periodicCheck()
     })
@@ -139,7 +135,7 @@ export class CorruptionChecks {
   async #repeat(
     intervalMs: number,
     signal: AbortSignal,
-    texts: { readonly enabled: string; readonly failed: string; readonly detail?: string },
+    texts: { readonly enabled: string; readonly failed: string },
     check: () => Promise<void>,
   ): Promise<void> {
     if (intervalMs <= 0) return
@@ -149,7 +145,7 @@ export class CorruptionChecks {
       try {
         await check()
       } catch (error) {
-        logger.warn(texts.failed, { error: messageOf(error), detail: texts.detail })
+        logger.warn(texts.failed, { error: messageOf(error) })
       }
     }
   }

@@ -153,7 +153,6 @@ class V2Discovery {
         ...this.#fields,
         path: this.#token,
         error: messageOf(error),
-        detail: 'a request to the discovery service has failed',
       })
     })
   }
