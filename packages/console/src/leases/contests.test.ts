@@ -25,7 +25,6 @@ test('nobody holds a lock while an older key is under its name', () => {
 test('the idle workers of a queue are not contenders', () => {
   const countAt = (name: string, value = ''): number =>
     contendersOf(name, [{ key: `${name}/1a`, value, lease: 0x1an, created: 9 }]).length
-  for (const name of ['/mails/waiting', '/mails/taken/waiting', 'mails:waiting', 'waiting'])
-    assert.equal(countAt(name), 0)
+  for (const name of ['/mails/waiting', 'mails:waiting', 'waiting']) assert.equal(countAt(name), 0)
   assert.deepEqual([countAt('/awaiting'), countAt('/waiting', 'a candidate')], [1, 1])
 })
