@@ -60,7 +60,7 @@ async function fillA(grpc: GrpcClient): Promise<void> {
 
 async function usedBytes(grpc: GrpcClient): Promise<number> {
   await grpc.call(Range, pair('any'))
-  return (await grpc.call(Usage, { prefix: ofA.key })).quotas![0]?.usedBytes ?? 0
+  return (await grpc.call(Usage, { prefix: ofA.key })).quotas[0]?.usedBytes ?? 0
 }
 
 void describe('limits per prefix', { concurrency: true }, () => {
@@ -105,8 +105,8 @@ void describe('limits per prefix', { concurrency: true }, () => {
       for (let i = 1; i < 10; i++) await grpc.call(Put, { ...pair(`/t/a/object-${i}`), ignoreValue: true })
     }, /no room for 40\d\d more$/)
     const { quotas, total } = await grpc.call(Usage, { prefix: ofA.key })
-    assert.equal(quotas![0]!.usedBytes, total!.liveBytes + total!.historyBytes)
-    assert.ok(quotas![0]!.usedBytes > 0.95 * LIMIT && quotas![0]!.usedBytes <= LIMIT)
+    assert.equal(quotas[0]!.usedBytes, total!.liveBytes + total!.historyBytes)
+    assert.ok(quotas[0]!.usedBytes > 0.95 * LIMIT && quotas[0]!.usedBytes <= LIMIT)
   })
 
   void test('a delete and a compaction free all room in an idle cluster, although the tombstones stay', async (t) => {
@@ -166,7 +166,7 @@ void describe('limits per prefix', { concurrency: true }, () => {
     await assert.rejects(tenant.call(Put, pair('/t/a/a-new-key')), /permission denied/)
     await assert.rejects(tenant.call(Txn, { success: [putOf('/t/a/a-new-key')] }), /permission denied/)
     const seenBy = async (client: GrpcClient): Promise<string[][]> => {
-      const [{ quotas = [] }, { prefixQuotas = [], prefixRules = [] }] = [
+      const [{ quotas }, { prefixQuotas, prefixRules }] = [
         await client.call(Usage, {}),
         await client.call(Report, {}),
       ]

@@ -74,7 +74,7 @@ async function measurePrefix(visitor: Visitor, view: ClusterView): Promise<numbe
   const sharedOnly = /(^|\/)\*\/$/.test(prefix)
   const keys = { prefix: bytesOf(sharedOnly ? prefix.slice(0, -'*/'.length) : prefix), sharedOnly }
   const usageOf = (request: etcdts.UsageRequestInit) => client.diagnostics.usage(request, { timeoutMs })
-  const { total, quotas = [] } = await usageOf(keys)
+  const { total, quotas } = await usageOf(keys)
   let { liveBytes } = total!
   // The total includes the keys that a longer prefix limits. Those that are left in only make the history seem smaller.
   const names = sharedOnly ? [] : quotas.map((quota) => textOf(quota.prefix))

@@ -24,7 +24,7 @@ function ownDifference({ details: { comparison } }: ClusterView): Found | undefi
 /** A leader's report stands until the next compaction. If the hashes match now, it has been repaired since. */
 function reportedDifference(view: ClusterView): Found | undefined {
   const reports = view.responding.flatMap(({ facts }) => facts.report ?? [])
-  const ids = highest(reports, ({ mismatchRevision }) => mismatchRevision ?? 0)?.mismatchedMembers ?? []
+  const ids = highest(reports, ({ mismatchRevision }) => mismatchRevision)?.mismatchedMembers ?? []
   const members = view.facts.members.filter(({ id }) => ids.includes(id))
   const isOutdated = [...view.voters, ...members].every((member) => matches(view, member))
   return members.length === 0 || isOutdated ? undefined : { members, evidence: 'compaction' }

@@ -42,9 +42,7 @@ export function prefixSpace(view: ClusterView, store: readonly Finding[]): Findi
 
 export function prefixRuleFindings({ responding }: ClusterView): Finding[] {
   const ours = responding.filter(({ facts }) => facts.report)
-  const rules = new Set(
-    ours.map(({ facts }) => facts.report!.prefixRules?.map((rule) => textOf(rule)).join() ?? ''),
-  )
+  const rules = new Set(ours.map(({ facts }) => facts.report!.prefixRules.map((rule) => textOf(rule)).join()))
   // A member of etcd-ts that has given no report still has the metrics of its disks.
   const etcd = responding.filter(({ facts }) => !facts.report && !facts.disks?.length)
   const findings: Finding[] = []

@@ -12,7 +12,7 @@ void test('cold reads are found only on the members that report them', () => {
     factsOfReport(ReportResponse.decode(ReportResponse.encode(report)), { sentMs: 0, receivedMs: 0 })
   const members = Object.entries({
     cold: reported({ ...state(1n), hasColdReads: true }),
-    'warm, or of an earlier release': reported(state(2n)),
+    warm: reported(state(2n)),
     etcd: factsOfStatus(StatusResponse.decode(StatusResponse.encode(state(3n)))),
   }).map(([name, facts]) => {
     const listed = { id: facts.id, name, peerUrls: [], clientUrls: [], isLearner: false }

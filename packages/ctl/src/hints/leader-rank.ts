@@ -18,7 +18,7 @@ export async function hasLowerRankedVoter(
   timeoutMs = TIMEOUT_MS,
 ): Promise<boolean> {
   const ask = async (url: string): Promise<boolean> => {
-    const { members, leaderRanks = [] } = await client.diagnostics.report(url, { timeoutMs })
+    const { members, leaderRanks } = await client.diagnostics.report(url, { timeoutMs })
     const rank = leaderRanks[members.findIndex(({ ID }) => ID === id)]
     if (rank === undefined) throw new Error('the report has no ranks')
     return members.some(({ isLearner }, at) => !isLearner && leaderRanks[at]! < rank)

@@ -15,7 +15,7 @@ export function usageViews(
   { hex }: { readonly hex: boolean },
   quotasMax: number,
 ): Views {
-  const { quotas = [] } = usage
+  const { quotas } = usage
   return {
     ...messageViews(etcdts.UsageResponse, usage),
     simple: () => usageText(usage, columns, hex) + quotasText(quotas, columns, hex, quotasMax),
@@ -110,6 +110,6 @@ function usageFields(usage: etcdts.UsageResponse): string {
     rowFields('Total', total) +
     usage.prefixes.map((row) => rowFields('Prefix', row)).join('') +
     usage.keys.map((row) => rowFields('Key', row)).join('') +
-    (usage.quotas ?? []).map(quotaFields).join('')
+    usage.quotas.map(quotaFields).join('')
   )
 }

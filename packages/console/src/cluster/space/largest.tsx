@@ -30,7 +30,7 @@ export const largest = new Polled(() => readLargest(new Uint8Array()), PERIOD_MS
 /** Lists the first level at which the keys branch, because a lone `/` or `/registry/` tells nothing. */
 async function readLargest(prefix: Uint8Array, levelsLeft = 3): Promise<Sizes> {
   const listing = { prefix, depth: 1, directKeys: true, prefixesMax: ROWS_MAX, keysMax: ROWS_MAX }
-  const { prefixes, keys, quotas = [] } = await request((_, { core }) => core.diagnostics.usage(listing))
+  const { prefixes, keys, quotas } = await request((_, { core }) => core.diagnostics.usage(listing))
   const [only] = prefixes
   if (only && prefixes.length + keys.length === 1 && levelsLeft > 0) {
     const { rows: below } = await readLargest(only.name, levelsLeft - 1)
