@@ -11,8 +11,8 @@
  *       ]
  *     }
  *
- * An entry outside "keys" is a `KeyValue` in protobuf JSON, as in `etcdctl get -w json`, the responses of the JSON
- * gateway, and the console's earlier exports. There, "key" and "value" are base64.
+ * An entry outside "keys" is a `KeyValue` in protobuf JSON, as in `etcdctl get -w json` and the responses of the JSON
+ * gateway. There, "key" and "value" are base64.
  */
 import { base64Text, decodeBase64, JsonError, JsonNumber, type JsonValue, mvccpb } from '@etcd-ts/api'
 import { utf8Bytes, utf8Text } from '@etcd-ts/platform/bytes'
