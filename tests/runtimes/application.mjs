@@ -1,6 +1,6 @@
 // The application that tests/src/package/runtimes.ts runs with every runtime, bundler and test runner.
 import assert from 'node:assert/strict'
-import whole, { ConflictError, Etcd, Queue, probeEndpoint, usageOf as formerUsageOf } from 'etcd-ts'
+import whole, { ConflictError, Etcd, Queue, probeEndpoint } from 'etcd-ts'
 import diagnostics, { usageOf } from 'etcd-ts/diagnostics'
 import required from './required.cjs'
 
@@ -8,7 +8,7 @@ export async function main() {
   assert.equal(whole.Etcd, Etcd)
   assert.equal(required.Etcd, Etcd)
   assert.equal(diagnostics.usageOf, usageOf)
-  assert.equal(usageOf, formerUsageOf)
+  assert.equal(whole.usageOf, undefined)
 
   const { options, otherCa } = JSON.parse(process.env.SETTINGS)
   await using etcd = new Etcd(options)

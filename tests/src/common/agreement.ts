@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Client, diagnose } from '@etcd-ts/client'
+import { Client } from '@etcd-ts/client'
+import { diagnose } from '@etcd-ts/client/diagnostics'
 import { type ClusterMember, type ClusterProcess, eventually } from '@etcd-ts/testkit'
 import { SOON_MS } from './cluster-faults.ts'
 

@@ -4,7 +4,8 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { Client, diagnose } from '@etcd-ts/client'
+import { Client } from '@etcd-ts/client'
+import { diagnose } from '@etcd-ts/client/diagnostics'
 import { startCluster } from '@etcd-ts/server'
 import {
   ClientLink,

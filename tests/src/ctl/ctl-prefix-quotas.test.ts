@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { Client, diagnose, Etcd, Queue } from '@etcd-ts/client'
+import { Client, Etcd, Queue } from '@etcd-ts/client'
+import { diagnose } from '@etcd-ts/client/diagnostics'
 import {
   ClusterProcess,
   ServerProcess,

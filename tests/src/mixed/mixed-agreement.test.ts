@@ -4,7 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
-import { Client, diagnose } from '@etcd-ts/client'
+import { Client } from '@etcd-ts/client'
+import { diagnose } from '@etcd-ts/client/diagnostics'
 import {
   ClusterProcess,
   type ServerProgram,

@@ -1,5 +1,5 @@
 import { ApiError, bytesOf, joinBytes } from '@etcd-ts/api'
-import { usageOf } from '@etcd-ts/client'
+import { usageOf } from '@etcd-ts/client/diagnostics'
 import { ROWS_MAX } from '@etcd-ts/client/usage-tally'
 import type { Command, Invocation } from '../cli/command.ts'
 import type { FlagSet } from '../cli/flags.ts'

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { TLSSocket } from 'node:tls'
-import { type FetchPage, type HttpPage, isSecure, parseEndpoint, type TlsOptions } from '@etcd-ts/client'
+import { isSecure, parseEndpoint, type TlsOptions } from '@etcd-ts/client'
+import type { FetchPage, HttpPage } from '@etcd-ts/client/diagnostics'
 import { startRequest } from '@etcd-ts/platform/http-request'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import { openTunnel } from './tunnel.ts'

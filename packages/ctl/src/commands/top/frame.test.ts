@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdts } from '@etcd-ts/api'
-import { mergeActivity } from '@etcd-ts/client'
+import { mergeActivity } from '@etcd-ts/client/diagnostics'
 import { frame } from './frame.ts'
 
 const client = { address: '2001:db8::1', port: 5, user: 'eve\x1b[2J\n\u009b\u202e' }

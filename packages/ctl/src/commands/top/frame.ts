@@ -1,6 +1,6 @@
 /** The text of one refresh. */
 import type { BusyClient, ClientIdentity, HotKey, HotPrefix, MemberLoad } from '@etcd-ts/client/diagnostics'
-import type { SlowRequest, Timing, WatchingClient } from '@etcd-ts/client'
+import type { SlowRequest, Timing, WatchingClient } from '@etcd-ts/client/diagnostics'
 import { type Column, columns, cut } from './columns.ts'
 import type { Snapshot } from './survey.ts'
 

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ApiError, type etcdserverpb, type etcdts, hexId } from '@etcd-ts/api'
-import { type Client, RpcError, mergeActivity } from '@etcd-ts/client'
+import { type Client, RpcError } from '@etcd-ts/client'
+import { mergeActivity } from '@etcd-ts/client/diagnostics'
 import { printable } from '@etcd-ts/platform/terminal'
 import { callErrorText } from '../../connection/call-error.ts'
 
