@@ -125,7 +125,7 @@ void test('an update or transaction that creates its key is not retried, because
 })
 
 void test("instanceof matches errors from another copy of the client, but not other libraries' errors", async () => {
-  const copy = (await import(new URL('errors.js?copy', import.meta.url).href)) as {
+  const copy = (await import(new URL('errors.ts?copy', import.meta.url).href)) as {
     readonly EtcdError: typeof EtcdError
   }
   assert.notEqual(copy.EtcdError, EtcdError)
