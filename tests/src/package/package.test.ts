@@ -14,7 +14,15 @@ import {
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { buildSync } from 'esbuild'
-import { ManualScope, ServerProcess, makeTempDir, repositoryRoot, skipWithout, tier } from '@etcd-ts/testkit'
+import {
+  ManualScope,
+  ServerProcess,
+  makeTempDir,
+  realServer,
+  repositoryRoot,
+  skipWithout,
+  tier,
+} from '@etcd-ts/testkit'
 import { runtimesSuite } from './runtimes.ts'
 
 const consoleFolder = join(repositoryRoot, 'dist', 'console')
@@ -374,6 +382,21 @@ void test('a program has a member of its own, from import and from require', () 
     ;(async () => {${body}})()`
   assert.equal(run('embedded.cjs', required), output)
 })
+
+void test(
+  'the diagnostics recognize the errors of the main module, such as that of a method that etcd lacks',
+  { skip: skipWithout(realServer(), 'real etcd') ?? false },
+  async (t) => {
+    const etcd = await ServerProcess.start(t, { program: realServer()! })
+    const source = `
+      import { Client } from 'etcd-ts'
+      import { usageOf } from 'etcd-ts/diagnostics'
+      const client = Client.create({ endpoints: [process.argv[2]] })
+      console.log((await usageOf(client, {})).historyUnknown)
+      await client.close()`
+    assert.equal(run('usage.mjs', source, [etcd.endpoint]), 'true\n')
+  },
+)
 
 void test("Node has one copy of the client when it loads a bundler's entry point, as under Vitest 2", () => {
   const body = `
