@@ -14,7 +14,15 @@ import {
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { buildSync } from 'esbuild'
-import { ManualScope, ServerProcess, makeTempDir, repositoryRoot, skipWithout, tier } from '@etcd-ts/testkit'
+import {
+  ManualScope,
+  ServerProcess,
+  makeTempDir,
+  realServer,
+  repositoryRoot,
+  skipWithout,
+  tier,
+} from '@etcd-ts/testkit'
 import { runtimesSuite } from './runtimes.ts'
 
 const consoleFolder = join(repositoryRoot, 'dist', 'console')
@@ -112,6 +120,7 @@ void test('the packages hold what they need and nothing else', () => {
       'dist/client/otel.d.ts',
       'dist/client/otel.js',
       'dist/client/shared.d.ts',
+      'dist/client/shared.js',
       'dist/client/web.d.mts',
       'dist/client/web.mjs',
       'dist/closer-worker.js',
@@ -151,6 +160,7 @@ void test('the packages hold what they need and nothing else', () => {
       'otel.js',
       'package.json',
       'shared.d.ts',
+      'shared.js',
       'web.d.mts',
       'web.mjs',
     ],
@@ -231,7 +241,7 @@ void test("the otel entry point uses the application's OpenTelemetry API", (t) =
       import otel, { instrument } from '${name}/otel'
       if (otel.instrument !== instrument) throw new Error('the default import differs')
       const span = trace.getTracer('').startSpan('')
-      trace.getTracer = () => ({ startSpan: (name) => (console.log(name), span) })
+      trace.setGlobalTracerProvider({ getTracer: () => ({ startSpan: (name) => (console.log(name), span) }) })
       instrument()
       const etcd = new Etcd(process.argv[2])
       await etcd.put('traced', '')
@@ -372,6 +382,21 @@ void test('a program has a member of its own, from import and from require', () 
     ;(async () => {${body}})()`
   assert.equal(run('embedded.cjs', required), output)
 })
+
+void test(
+  'the diagnostics recognize the errors of the main module, such as that of a method that etcd lacks',
+  { skip: skipWithout(realServer(), 'real etcd') ?? false },
+  async (t) => {
+    const etcd = await ServerProcess.start(t, { program: realServer()! })
+    const source = `
+      import { Client } from 'etcd-ts'
+      import { usageOf } from 'etcd-ts/diagnostics'
+      const client = Client.create({ endpoints: [process.argv[2]] })
+      console.log((await usageOf(client, {})).historyUnknown)
+      await client.close()`
+    assert.equal(run('usage.mjs', source, [etcd.endpoint]), 'true\n')
+  },
+)
 
 void test("Node has one copy of the client when it loads a bundler's entry point, as under Vitest 2", () => {
   const body = `
