@@ -26,6 +26,15 @@ const RUN_WITH_PIPES = `
   const { status, stdout, stderr } = child_process.spawnSync(process.execPath, args, { input, encoding: 'utf8', timeout: 60_000 })
   fs.writeFileSync(process.argv[1], JSON.stringify({ status, stdout, stderr }))`
 
+/** Under Wine 8, V8 cannot reserve the address space for its tables, and Node aborts before it runs a script. */
+function skipWithOldWine(): string | undefined {
+  const version = execFileSync('wine', ['--version'], {
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'ignore'],
+  })
+  return /^wine-[1-8]\./.test(version) ? 'Node does not start under Wine 8' : undefined
+}
+
 const long = tier('long')
 /** The options of a test that needs Wine. */
 export const withWine = {
@@ -33,6 +42,7 @@ export const withWine = {
   skip:
     long.skip ??
     skipWithout(findProgram('wine'), 'Wine (.ci/run --long installs it)') ??
+    skipWithOldWine() ??
     skipWithout(existsSync(NODE), 'tests/runtimes/windows (.ci/run --long installs it)') ??
     false,
 }
