@@ -304,19 +304,10 @@ export class DataFileBuilder {
     const main = new TableBuilder(this.#output)
     for (const { key, value, flags } of rows.toSorted((a, b) => a.key.compare(b.key)))
       main.leaf.bytes.set(value, main.add(key, value.length, flags))
-    const tables = { mainTable: main.finish(), freeTable: this.#freeTable() }
+    const tables = { mainTable: main.finish(), freeTable: new TableBuilder(this.#output).finish() }
     const head = { ...tables, lastPage: this.#output.nextPage - 1, transaction: TRANSACTION }
     this.#output.flush()
     for (let page = 0; page < META_PAGES; page++) this.#writeAt(encodeMetaPage(page, head), page * PAGE_BYTES)
-  }
-
-  /** Writes a free list with one page, because the lmdb-js of etcd-ts 1.0.0 can crash on an empty one. */
-  #freeTable(): Buffer {
-    const page = new NodePage().writeTo(this.#output, Kind.leaf)
-    const table = new TableBuilder(this.#output)
-    const entry = encodeNumbers([1, page])
-    table.leaf.bytes.set(entry, table.add(encodeNumbers([TRANSACTION]), entry.length))
-    return table.finish()
   }
 }
 

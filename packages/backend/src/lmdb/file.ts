@@ -124,7 +124,7 @@ export function reserveLockFile(path: string): void {
 
 /**
  * On btrfs, removes the lock file of `path` unless a process uses it. An existing one may need space to be written to: it
- * may be from a development build, a copy, or part of a snapshot. This process must not have `path` open.
+ * may be from etcd-ts 0.1.0, a copy, or part of a snapshot. This process must not have `path` open.
  */
 export function discardCopyOnWriteLock(path: string): void {
   const lockFile = lockFileOf(path)

@@ -51,7 +51,7 @@ void test('a commit to a file with an empty free list may free more pages than o
   const filled = open(original)
   for (let i = 0; i < ROWS; i++) filled.put('key', keyOf(i), Buffer.alloc(900))
   await filled.close()
-  // Development builds defragmented with LMDB's compacting copy, which has no free pages.
+  // LMDB's compacting copy, with which etcd-ts 0.1.0 defragmented, has no free pages.
   const file = new LmdbFile(original, { mapBytes: 2 ** 30 })
   await file.root.backup(compacted, true)
   await file.close()

@@ -33,7 +33,7 @@ export function openDataFile(path: string): DataFile {
     if (size === 0) throw new BackendError('corruptFile', `${path} is empty`)
     announceReader(descriptor)
     const commit = { owner: { descriptor }, head: recoverHead(descriptor, path) }
-    // A member that has restarted since, or one of a development build, does not keep the commit's pages.
+    // A member that has restarted since does not keep the commit's pages.
     const checkUnwritten = (cause: unknown): void => {
       if (fstatSync(descriptor).mtimeMs === mtimeMs) return
       const message = `${path} was written to while it was read, and looked corrupt (${messageOf(cause)}); try again, or stop the member first`

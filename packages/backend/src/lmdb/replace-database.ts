@@ -13,7 +13,7 @@ export async function removeDatabase(disk: Disk, path: string): Promise<void> {
   for (const file of [path, lockFileOf(path)]) await removeFile(disk, file)
 }
 
-/** Lists what an interrupted write of `path` has left. The drafts of development builds are named `<path>.tmp.*`. */
+/** Lists what an interrupted write of `path` has left. The drafts of etcd-ts 0.1.0 are named `<path>.tmp.*`. */
 export function draftsOf(disk: Disk, path: string): string[] {
   const draft = basename(draftOf(path))
   const prefixes = [basename(path), draft].map((name) => `${name}.tmp.`)
