@@ -86,8 +86,21 @@ void describe('limits of messages', () => {
   void test('the log names the limit behind an error that several limits share', async () => {
     await kv.call({ kind: 'put', key: 'a', value: 'x'.repeat(REQUEST_BYTES_MAX) })
     await server.log.waitFor(/"limit":"write request","max":1572864,"flag":"--max-request-bytes"/)
-    await assert.rejects(grpc.call(etcdserverpb.AuthService.RoleAdd, { name: 'r'.repeat(1025) }), /too large/)
-    await server.log.waitFor(/"limit":"user or role name","max":1024/)
+    await assert.rejects(
+      grpc.call(etcdserverpb.AuthService.RoleAdd, { name: 'r'.repeat(32_769) }),
+      /too large/,
+    )
+    await server.log.waitFor(/"limit":"user or role name","max":32768/)
+  })
+
+  void test('user and role names may have 32 KiB, as in etcd', async () => {
+    const { UserAdd, UserGet, UserGrantRole, RoleAdd } = etcdserverpb.AuthService
+    const [user, role] = ['u'.repeat(32_768), 'r'.repeat(32_768)]
+    await grpc.call(RoleAdd, { name: role })
+    await grpc.call(UserAdd, { name: user, options: { noPassword: true } })
+    await grpc.call(UserGrantRole, { user, role })
+    assert.deepEqual((await grpc.call(UserGet, { name: user })).roles, [role])
+    await assert.rejects(grpc.call(UserAdd, { name: `${user}u`, options: { noPassword: true } }), /too large/)
   })
 
   void test('answers of many megabytes arrive', async () => {

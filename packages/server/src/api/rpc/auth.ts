@@ -1,6 +1,6 @@
 import { ApiError, authpb, bytesOf, etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, PASSWORD_BYTES_MAX, type Passwords, ROOT, checkPermission } from '@etcd-ts/auth'
-import { KEY_BYTES_MAX } from '@etcd-ts/backend'
+import { LONG_KEY_BYTES_MAX } from '@etcd-ts/backend'
 import { type CallContext, Code, GrpcError, type Method, type UnaryCall } from '@etcd-ts/grpc'
 import type { Grants } from '../../state-machine/auth/grants.ts'
 import { type Requesters, addressOf } from '../../state-machine/auth/requesters.ts'
@@ -84,7 +84,7 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
 
     unaryAsync(service.UserAdd, async ({ name, password, options }, call) => {
       await checked(call)
-      if (isTooLong(name)) throw parts.limitLog.exceeded('user or role name', KEY_BYTES_MAX)
+      if (isTooLong(name)) throw parts.limitLog.exceeded('user or role name', LONG_KEY_BYTES_MAX)
       const hashed = options?.noPassword === true ? {} : await hashFor(parts, password)
       return change(call, { authUserAdd: { name, options, ...hashed } })
     }),
@@ -109,7 +109,7 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
     unaryAsync(service.RoleAdd, async (authRoleAdd, call) => {
       if (!isTooLong(authRoleAdd.name)) return change(call, { authRoleAdd })
       await checked(call)
-      throw parts.limitLog.exceeded('user or role name', KEY_BYTES_MAX)
+      throw parts.limitLog.exceeded('user or role name', LONG_KEY_BYTES_MAX)
     }),
     unaryAsync(service.RoleDelete, (authRoleDelete, call) => change(call, { authRoleDelete })),
     unaryAsync(service.RoleGrantPermission, (authRoleGrantPermission, call) => {
@@ -159,9 +159,9 @@ async function authenticateUser(
   }
 }
 
-/** Longer names are applied, but not proposed: members of a development build would reject the committed entry. */
+/** Such a name is not proposed, because a member that runs etcd could not store it as a key of bbolt. */
 function isTooLong(name: string): boolean {
-  return Buffer.byteLength(name) > KEY_BYTES_MAX
+  return bytesOf(name).length > LONG_KEY_BYTES_MAX
 }
 
 function hashOf(authStore: AuthStore, name: string): string | undefined {
