@@ -227,7 +227,7 @@ export class Newcomer {
   }
 }
 
-/** etcd and development builds send neither digest. */
+/** etcd sends neither digest. */
 function differ(one: string | undefined, other: string | undefined): boolean {
   return one !== undefined && other !== undefined && one !== other
 }
