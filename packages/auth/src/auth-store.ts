@@ -276,7 +276,7 @@ export class AuthStore {
     const role = this.#role(name)
     const keyPermission = [...role.keyPermission]
     // etcd considers only the first permission with this start key. Replacing any other would make replicas diverge.
-    // So would another sort than this stable one, which development builds use.
+    // So would another sort than this stable one, with which stored logs were applied.
     const place = keyPermission.findIndex(({ key }) => Buffer.compare(key, permission.key) >= 0)
     const found = keyPermission[place]
     if (found !== undefined && isSameRange(found, permission)) {

@@ -26,7 +26,7 @@ const significant = (password: string): Buffer =>
   Buffer.from(bytesOf(password)).subarray(0, PASSWORD_BYTES_MAX)
 
 /**
- * Whether the password matches as in Go's bcrypt, or as development builds hashed it: with U+FFFD in place of invalid
+ * Whether the password matches as in Go's bcrypt, or as etcd-ts 0.1.0 hashed it: with U+FFFD in place of invalid
  * UTF-8, or untruncated.
  */
 async function compare(password: string, passwordHash: string): Promise<boolean> {

@@ -49,7 +49,7 @@ export class LeaseTable {
     const lease = new Lease(ID, Math.max(Number(TTL), minTtlSeconds))
     lease.mayHaveCheckpoint = checkpointIntervalMs > 0 && lease.ttl * 1000 > checkpointIntervalMs
     lease.hasStoredCheckpoint = RemainingTTL > 0
-    // etcd and development builds leave a cleared checkpoint in its row unless they persist checkpoints.
+    // A row that etcd or etcd-ts 0.1.0 wrote without persisting checkpoints may still hold a cleared one.
     if (hasCheckpoints) lease.remainingTtl = Number(RemainingTTL)
     this.leases.set(ID, lease)
   }

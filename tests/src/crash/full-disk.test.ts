@@ -217,7 +217,7 @@ void test(
       }
     }
     await server.stop()
-    // A development build leaves a lock file with copy-on-write.
+    // A copied directory has a lock file with copy-on-write.
     const lock = join(server.dataDir, 'member/snap/db-lock')
     rmSync(lock)
     writeFileSync(lock, Buffer.alloc(16_384))

@@ -55,7 +55,7 @@ export class Node {
     return this.parts.loop
   }
 
-  /** Until it restarts, the member sends its database in etcd's format, as it does to etcd and to development builds. */
+  /** Until it restarts, the member sends its database in etcd's format, as it does to etcd. */
   sendBboltSnapshots(): void {
     const { peerReleases } = this.parts
     const releaseOf = peerReleases.releaseOf.bind(peerReleases)

@@ -52,7 +52,7 @@ export async function execute(root: Command, args: readonly string[], io: Io, hi
     const names = missing.map(({ name }) => quote(name)).toSorted()
     return usageError(found.path, `required flag(s) ${names.join(', ')} not set`, io, repeats)
   }
-  // A group's flag overrides its variable instead of conflicting with it, because development builds accepted both.
+  // A group's flag overrides its variable instead of conflicting with it, as documented.
   const globals = found.path.flatMap((owner) =>
     (owner.sharedFlags ?? []).filter(({ name }) => owner === root || !flags.changed(name)),
   )

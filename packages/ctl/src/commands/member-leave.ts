@@ -133,7 +133,7 @@ async function setWanted(
     }
   }
   if (await setThrough(client)) return true
-  // That member may run etcd or a development build, or may not have been started with `auto`.
+  // That member may run etcd, or may not have been started with `auto`.
   const { members } = await client.cluster.memberList({}, session)
   for (const url of (await healthyUrls(session, members)).values())
     if (await setThrough(await session.connect([url], { warns: false }))) return true

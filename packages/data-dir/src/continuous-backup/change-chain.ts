@@ -125,7 +125,7 @@ export class ChangeChain {
 }
 
 /**
- * Development builds created a change file before they synced the previous one, so a power failure could keep its name
+ * etcd-ts 0.1.0 created a change file before they synced the previous one, so a power failure could keep its name
  * and lose the changes before it. The recovery point had not reached those: it advances only after the mark has moved.
  */
 function isInterruptedRotation({ path, followsMark }: LocalFile): boolean {

@@ -25,8 +25,8 @@ const HEADER_TAG = [0xa2, 0x06] as const
  * Makes every member apply `RoleGrantPermission` alike.
  *
  * etcd replaces a permission only if it is the role's first with that start key, and otherwise keeps both. Which one is first
- * depends on an unstable sort, and so on the Go release. Apply cannot follow it, because development builds sort
- * stably, and must get the same state from the same log. Instead, such a grant follows a revocation of its range, which leaves
+ * depends on an unstable sort, and so on the Go release. Apply cannot follow it, because stored logs were applied
+ * with a stable sort, and must replay to the same state. Instead, such a grant follows a revocation of its range, which leaves
  * nothing to replace. The revocation has no effect if the role does not have the range.
  *
  * That moves the permission behind the others with its start key, where no later grant replaces it. So a grant that narrows

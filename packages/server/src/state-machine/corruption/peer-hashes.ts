@@ -48,7 +48,7 @@ export function peerHashes(
 /**
  * Requests the hash that the compaction at `revision` has stored.
  *
- * @param request `fallsBack`: whether to ask for any hash at that revision if the peer runs etcd or a development build
+ * @param request `fallsBack`: whether to ask for any hash at that revision if the peer runs etcd
  * @param hasCompacted whether this member has compacted up to a revision, once it has caught up
  */
 export async function peerCompactionHash(

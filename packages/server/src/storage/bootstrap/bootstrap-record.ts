@@ -46,7 +46,7 @@ export class BootstrapRecord {
     this.#owner = `${hexId(parts.cluster.id)} ${hexId(parts.memberId)}\n`
   }
 
-  /** Undefined if the log continues from a later snapshot, or if a development build or etcd first ran on restored data. */
+  /** Undefined if the log continues from a later snapshot, or if etcd or etcd-ts 0.1.0 first ran on restored data. */
   get text(): string | undefined {
     return this.#text
   }

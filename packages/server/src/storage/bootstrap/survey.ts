@@ -38,7 +38,7 @@ export interface Running extends RemoteCluster {
   readonly tokenDigest: string | undefined
   /** 0 if it does not report one. */
   readonly revision: number
-  /** The clusters that its own has replaced. etcd and development builds do not report them. */
+  /** The clusters that its own has replaced. etcd does not report them. */
   readonly replacedIds: readonly bigint[]
   readonly isRecovered: boolean
   readonly wanted: Wanted | undefined

@@ -69,7 +69,7 @@ export function selfSigned(
   return { ...noTls, certFile, keyFile, auto: true }
 }
 
-/** Development builds and etcd do not sync the files, so a power failure may have left them empty or zeroed. */
+/** etcd does not sync the files, so a power failure may have left them empty or zeroed. */
 function needsNewPair(certFile: string, keyFile: string, disk: Disk, clock: Clock): boolean {
   const hasContent = (path: string): boolean =>
     disk.exists(path) && disk.readFile(path).some((byte) => byte !== 0)

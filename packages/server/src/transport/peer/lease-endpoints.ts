@@ -119,7 +119,7 @@ async function renewMany(
   return LeaseCheckpointRequest.encode({ checkpoints })
 }
 
-/** Undefined for development builds, which send neither header. */
+/** Undefined unless the request names its sender. The leader then confirms its leadership with a round of heartbeats. */
 function forwarderOf({ headers }: IncomingMessage): Forwarder | undefined {
   const memberId = parseHexId(headerOf(headers, 'x-server-from'))
   return memberId === undefined ? undefined : { memberId, term: Number(headerOf(headers, TERM_HEADER)) }

@@ -3,7 +3,7 @@ import { crc32c } from '@etcd-ts/platform'
 
 /**
  * The CRC-32C of an encoded `MsgSnap`, in decimal. The message holds the membership and the v2 store, and the receiver
- * stores them under a new checksum. etcd and development builds neither send nor read this header.
+ * stores them under a new checksum. etcd neither sends nor reads this header.
  */
 export const CHECKSUM_HEADER = 'x-etcd-ts-message-crc'
 
