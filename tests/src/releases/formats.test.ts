@@ -1,4 +1,5 @@
-// What earlier builds of etcd-ts have stored: format 2, without checksums and on hosts with three page sizes, and format 3.
+// What earlier builds of etcd-ts have stored: formats 1 and 2, without checksums, the latter on hosts with three page sizes,
+// and format 3. record.ts names the builds.
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -24,6 +25,40 @@ const check = (dataDir: string): Promise<string> =>
   runWell(ourUtlCommand(), 'check', 'data', `--data-dir=${dataDir}`)
 
 const skip = skipWithout(findProgram('tar'), 'tar') ?? false
+
+void suite('format 1', { skip }, () => {
+  const hasAuth = false
+
+  void test('a data directory gets checksums at the first start, and its member has everything', async (t) => {
+    const { facts, dataDir } = unpack(t, 'format-1')
+    const { v2, ...expected } = facts
+    assert.match(await check(dataDir), /has no checksums/)
+    const server = await ServerProcess.start(t, { dataDir, flags: ['--enable-v2'] })
+    assert.deepEqual(await factsOf(t, server, { hasAuth }), expected)
+    assert.deepEqual(await v2KeysOf(server), v2)
+    await server.stop()
+    assert.doesNotMatch(await check(dataDir), /has no checksums/)
+    await server.start()
+    assert.deepEqual(await factsOf(t, server, { hasAuth }), expected)
+  })
+
+  // That build cannot save a snapshot, so its only backup is a copy of the database.
+  void test('its database is restored as a snapshot', async (t) => {
+    const { facts, dataDir: recorded } = unpack(t, 'format-1')
+    const { v2: _, ...expected } = facts
+    const dataDir = join(makeTempDir(t), 'data')
+    await runWell(
+      ourUtlCommand(),
+      'snapshot',
+      'restore',
+      databaseOf(recorded),
+      '--skip-hash-check',
+      `--data-dir=${dataDir}`,
+    )
+    const server = await ServerProcess.start(t, { dataDir })
+    assert.deepEqual(await factsOf(t, server, { hasAuth }), { ...expected, alarms: [] })
+  })
+})
 
 void suite('format 2', { skip }, () => {
   for (const kib of [4, 16, 64])

@@ -1,7 +1,8 @@
-// Records a member of an etcd release for releases.test.ts: `node record.js 3.6 PATH-OF-ETCD`. The script
-// tests/releases/record builds the releases, and runs this for each. `format-2-4k` and its like are etcd-ts at 34dad2f2,
-// on a host with pages of that size. `format-3` is etcd-ts at 1711570c, with a continuous backup by the etcdctl beside it. Our own
-// recordings stand for what users have stored, so a new format gets a new one, and none is ever replaced.
+// Records a member of an etcd release for releases.test.ts: `node record.ts 3.6 PATH-OF-ETCD`. The script
+// tests/releases/record builds the releases, and runs this for each. For our own formats, the path is the `bin/etcd` of a
+// built checkout. `format-1` is etcd-ts at 482e875c, on Node 24. `format-2-4k` and its like are etcd-ts at 34dad2f2, on a host with
+// pages of that size. `format-3` is etcd-ts at 1711570c, with a continuous backup by the etcdctl beside it. Our own recordings
+// stand for what users have stored, so a new format gets a new one, and none is ever replaced.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -119,7 +120,7 @@ async function record(scope: Scope, release: string, path: string): Promise<void
   freeAfter(scope, () => client.close())
   const packed = join(folder, 'packed')
   mkdirSync(packed)
-  const isCurrent = /^format-(?!2-)/.test(release)
+  const isCurrent = /^format-(?!1$|2-)/.test(release)
   const etcdctl = [
     ...(isCurrent ? [join(dirname(path), 'etcdctl')] : ourCtlCommand()),
     `--endpoints=${server.endpoint}`,
@@ -128,17 +129,22 @@ async function record(scope: Scope, release: string, path: string): Promise<void
     ? await writeKeysToBackup(scope, client, etcdctl, join(packed, 'backup'))
     : await writeKeys(client)
   await raiseAlarm(scope, server)
-  await addUsers(client)
-  const facts = { ...(await factsOf(scope, server)), ...(hasV2 && { v2: await v2KeysOf(server) }), backup }
+  // That build has neither authentication nor `snapshot save`.
+  const isFirst = release === 'format-1'
+  if (!isFirst) await addUsers(client)
+  const facts = {
+    ...(await factsOf(scope, server, { hasAuth: !isFirst })),
+    ...(hasV2 && { v2: await v2KeysOf(server) }),
+    backup,
+  }
   const user = `--user=${root.name}:${root.password}`
-  const snapshot = join(folder, 'snapshot.db')
-  await runWell(etcdctl, user, 'snapshot', 'save', snapshot)
+  if (!isFirst) await runWell(etcdctl, user, 'snapshot', 'save', join(packed, 'snapshot.db'))
   await server.stop()
   const target = join(repositoryRoot, 'tests', 'releases')
   mkdirSync(target, { recursive: true })
   writeFileSync(join(target, `${release}.json`), `${JSON.stringify(facts, undefined, 2)}\n`)
   // etcd preallocates 64 MB for its WAL. The copies are sparse files, so those zeros take no space.
-  execFileSync('cp', ['--recursive', '--sparse=always', server.dataDir, snapshot, packed])
+  execFileSync('cp', ['--recursive', '--sparse=always', server.dataDir, packed])
   const archive = `--file=${join(target, release)}.tar.gz`
   execFileSync('tar', [
     '--create',
