@@ -139,7 +139,7 @@ onServers('watches', ({ connect, storeFor, server, program }) => {
     assert.equal(count, 41)
   })
 
-  void test('there may be more watches than members take on one stream', async (t) => {
+  void test('one client may have more than 10,000 watches', async (t) => {
     const store = storeFor(t)
     const watches = Array.from({ length: 10_100 }, () => store.watch('a'))
     await Promise.all(watches.map(({ ready }) => ready))

@@ -3,10 +3,6 @@ import { WatchStream, type WatchStreamOptions } from './watch-stream.ts'
 import type { MessageLimit, Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
 
 const BUFFER_BYTES = 1024 * 1024
-/**
- * Further watchers get another stream, because development builds reject more than twice this number on one.
- */
-const WATCHERS_PER_STREAM = 5_000
 
 /** Multiplexes watchers with the same options onto shared streams. A stream closes with its last watcher. */
 export class WatchClient {
@@ -14,7 +10,7 @@ export class WatchClient {
   readonly #bufferBytes: number
   readonly #messageLimit: MessageLimit
   /** Keyed by `shareOf(options)`. */
-  readonly #shared = new Map<string, Set<WatchStream>>()
+  readonly #shared = new Map<string, WatchStream>()
 
   /** See `watchBufferBytes` and `messageLimit` in `TransportClientOptions`. */
   constructor(caller: Caller, bufferBytes = BUFFER_BYTES, messageLimit?: MessageLimit) {
@@ -30,19 +26,18 @@ export class WatchClient {
   }
 
   requestProgress(options: Pick<WatchOptions, 'requireLeader' | 'endWithoutLeader'>): void {
-    for (const stream of this.#shared.get(shareOf(options)) ?? []) stream.requestProgress()
+    this.#shared.get(shareOf(options))?.requestProgress()
   }
 
   #share(options: WatchOptions): WatchStream {
     const share = shareOf(options)
-    let streams = this.#shared.get(share)
-    if (streams === undefined) this.#shared.set(share, (streams = new Set()))
-    for (const stream of streams) if (stream.watchers < WATCHERS_PER_STREAM) return stream
+    const open = this.#shared.get(share)
+    if (open !== undefined) return open
     const stream = this.#open(options, {
-      onIdle: () => streams.delete(stream),
+      onIdle: () => this.#shared.delete(share),
       onSlow: (watcher) => this.#open(options).adopt(watcher),
     })
-    streams.add(stream)
+    this.#shared.set(share, stream)
     return stream
   }
 
