@@ -130,7 +130,7 @@ for (const { name, input, value = 'one\n\ntwo' } of [
     input: `\ufeff${typed.replaceAll('\n', ' \r\n')}`,
     value: 'one \n \ntwo',
   },
-  { name: 'in UTF-16', input: Buffer.from(typed, 'utf16le') },
+  { name: 'in UTF-16', input: Buffer.from(`\ufeff${typed}`, 'utf16le') },
 ])
   void test(`the input of a transaction ${name}`, async (t) => {
     const response = KVService.Txn.response.encode({ header })

@@ -1,55 +1,71 @@
-/** A file contains bytes that are invalid in its detected encoding. */
+/**
+ * Turns files into text. A file is in UTF-8, unless it starts with the byte-order mark of UTF-16, as the redirected output of
+ * Windows PowerShell does.
+ */
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js'
+
+const LINE_FEED = 0x0a
+const PROBLEMS = { invalid: 'the text is not UTF-8', nul: 'the text contains a NUL character' }
+
+/** A file is in another encoding. The caller adds its name. */
 export class TextError extends Error {
   override readonly name = 'TextError'
   /** 1-based. */
   readonly line: number
+  /** The message without the line. */
+  readonly detail: string
 
-  constructor(line: number) {
-    super(`line ${line} is not in UTF-8: save the file in that encoding`)
+  constructor(line: number, problem: keyof typeof PROBLEMS = 'invalid') {
+    const detail = `${PROBLEMS[problem]}; save the file as UTF-8`
+    super(`line ${line}: ${detail}`)
     this.line = line
+    this.detail = detail
   }
 }
 
-const NEWLINE = 0x0a
-
-/**
- * Detects the encoding from the byte-order mark, or from the zero bytes of UTF-16.
- *
- * @param bytes must start with an ASCII character, which is what distinguishes UTF-16 without a BOM from UTF-8
- */
-export function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le'
-  return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0) ? 'utf-16be' : 'utf-8'
+/** @param head at least the first two bytes of a file, if it has that many */
+export function encodingOf(head: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+  return getBOMEncoding(head) ?? 'utf-8'
 }
 
-/**
- * Decodes a text file in UTF-8 or UTF-16, with or without a byte-order mark. UTF-16 matters because Windows
- * PowerShell uses it for redirected output.
- *
- * @param bytes see `encodingOf`
- * @throws TextError
- */
-export function decodeText(bytes: Uint8Array): string {
-  try {
-    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
-  } catch {
-    throw new TextError(firstBadLine(bytes))
+/** Decodes a file that arrives in chunks, and drops its byte-order mark. */
+export class FileDecoder {
+  readonly #decoder: InstanceType<typeof TextDecoder>
+  #line = 1
+
+  /** @param head see `encodingOf` */
+  constructor(head: Uint8Array) {
+    this.#decoder = new TextDecoder(encodingOf(head), { fatal: true })
   }
-}
 
-/** A UTF-8 sequence never spans a newline, so each line can be validated separately. */
-function firstBadLine(bytes: Uint8Array): number {
-  const decoder = new TextDecoder('utf-8', { fatal: true })
-  let line = 1
-  for (let from = 0; from < bytes.length; line++) {
-    const end = bytes.indexOf(NEWLINE, from)
-    const next = end < 0 ? bytes.length : end + 1
+  /** @throws TextError */
+  decode(chunk: Uint8Array, { isLast }: { readonly isLast: boolean }): string {
+    let text = ''
+    let at = 0
+    // One line at a time, because the decoder's error has no position.
+    do {
+      const end = chunk.indexOf(LINE_FEED, at) + 1 || chunk.length
+      text += this.#decodeLine(chunk.subarray(at, end), !isLast || end < chunk.length)
+      at = end
+    } while (at < chunk.length)
+    return text
+  }
+
+  #decodeLine(bytes: Uint8Array, stream: boolean): string {
+    let text: string
     try {
-      decoder.decode(bytes.subarray(from, next))
+      text = this.#decoder.decode(bytes, { stream })
     } catch {
-      return line
+      throw new TextError(this.#line)
     }
-    from = next
+    // UTF-16 without a byte-order mark can be valid UTF-8, with a NUL beside each ASCII character.
+    if (text.includes('\0')) throw new TextError(this.#line, 'nul')
+    if (text.includes('\n')) this.#line++
+    return text
   }
-  return line
+}
+
+/** Decodes a whole file. @throws TextError */
+export function decodeText(file: Uint8Array): string {
+  return new FileDecoder(file).decode(file, { isLast: true })
 }

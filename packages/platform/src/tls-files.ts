@@ -1,25 +1,25 @@
 /**
- * Parses certificates and keys leniently: DER, or PEM with a byte-order mark, UTF-16, any line ending, indentation or
- * surrounding text. OpenSSL silently skips some such files, which would leave a server that trusts no CA.
+ * Parses certificates and keys leniently: DER, or PEM with a byte-order mark of UTF-8 or UTF-16, any line ending,
+ * indentation or surrounding text. OpenSSL silently skips some such files, which would leave a server that trusts no CA.
  */
 import { type KeyObject, X509Certificate, createPrivateKey } from 'node:crypto'
-import { decodeText } from './text.ts'
+import { TextError, decodeText } from './text.ts'
 
 export class TlsFileError extends Error {
   override readonly name = 'TlsFileError'
 }
 
-/** Returns the certificates in file order, at least one. @throws TlsFileError */
+/** Returns the certificates in file order, at least one. @throws TlsFileError, TextError */
 export function certificatesIn(file: Uint8Array): readonly X509Certificate[] {
   try {
     return derIn(file, 'certificate').map((der) => new X509Certificate(der))
   } catch (error) {
-    if (error instanceof TlsFileError) throw error
+    if (error instanceof TlsFileError || error instanceof TextError) throw error
     throw new TlsFileError('the certificate is malformed, or is neither PEM nor DER', { cause: error })
   }
 }
 
-/** Returns the first private key in a file. @throws TlsFileError */
+/** Returns the first private key in a file. @throws TlsFileError, TextError */
 export function privateKeyIn(file: Uint8Array): KeyObject {
   const [key = Buffer.alloc(0)] = derIn(file, 'private key')
   for (const type of ['pkcs8', 'pkcs1', 'sec1'] as const) {
@@ -51,15 +51,22 @@ const contents: Readonly<Record<string, string>> = {
 
 const SEQUENCE = 0x30
 
-/** Returns the DER encoding of each block of the wanted kind, at least one. @throws TlsFileError */
+/** The text in which to search for PEM blocks, or undefined for DER. @throws TextError */
+export function pemTextOf(file: Uint8Array): string | undefined {
+  const bytes = Buffer.from(file)
+  // etcd skips any bytes around the blocks, so these need not be text.
+  if (bytes.includes('-----BEGIN ')) return bytes.toString('latin1')
+  return file[0] === SEQUENCE ? undefined : decodeText(file)
+}
+
+/** Returns the DER encoding of each block of the wanted kind, at least one. @throws TlsFileError, TextError */
 export function derIn(
   file: Uint8Array,
   wanted: 'certificate' | 'private key' | 'revocation list',
 ): readonly Buffer[] {
   if (file.length === 0) throw new TlsFileError('the file is empty')
-  if (file[0] === SEQUENCE && !Buffer.from(file).includes('-----BEGIN ')) return [Buffer.from(file)]
-  const isUtf16 = file.subarray(0, 4).includes(0) || (file[0] ?? 0) >= 0xfe
-  const text = isUtf16 ? decodeText(file) : Buffer.from(file).toString('latin1')
+  const text = pemTextOf(file)
+  if (text === undefined) return [Buffer.from(file)]
   const blocks = [...text.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----/gs)].map(
     ([, label = '', body = '']) => {
       const plain = label.replace(/^.*(?=PRIVATE KEY$)/, '')
@@ -75,14 +82,4 @@ export function derIn(
   if (found.some(({ label, body }) => `${label}${body}`.includes('ENCRYPTED')))
     throw new TlsFileError('the key has a passphrase: remove it with `openssl pkey`')
   return found.map(({ body }) => Buffer.from(body, 'base64'))
-}
-
-/** The certificate's notBefore, in milliseconds since the Unix epoch. */
-export function validFromMs(certificate: X509Certificate): number {
-  return Date.parse(certificate.validFrom)
-}
-
-/** The certificate's notAfter, in milliseconds since the Unix epoch. */
-export function validToMs(certificate: X509Certificate): number {
-  return Date.parse(certificate.validTo)
 }

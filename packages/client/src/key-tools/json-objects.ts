@@ -3,14 +3,14 @@
  * can be added, moved and deleted freely. Several top-level values may follow each other.
  */
 import { JsonNumber, joinBytes, quote } from '@etcd-ts/api'
-import { encodingOf } from '@etcd-ts/platform/text'
+import { FileDecoder, TextError, decodeText } from '@etcd-ts/platform/text'
 
 /** A file cannot be imported. The message has the line and the cause, and is safe to print. */
 export class FileError extends Error {
   override readonly name = 'FileError'
 
-  constructor(line: number, cause: string) {
-    super(`line ${line}: ${cause}`)
+  constructor(line: number, cause: string, options?: ErrorOptions) {
+    super(`line ${line}: ${cause}`, options)
   }
 }
 
@@ -54,22 +54,26 @@ const FIELDS_MAX = 16
 
 const WORD = /[^\s,:"[\]{}]{1,40}|[^]/y
 // oxlint-disable-next-line no-control-regex -- JSON forbids them in strings
-const NOT_PLAIN = /[\\\0-\x1f\ufffd]/
+const NOT_PLAIN = /[\\\0-\x1f]/
 
-/** Yields the objects that end in each chunk of UTF-8 or UTF-16, inner ones first. @throws FileError */
+/** Yields the objects that end in each chunk, inner ones first. @throws FileError */
 export async function* objectsOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<readonly JsonObject[]> {
   const parser = new Parser()
-  let decoder: InstanceType<typeof TextDecoder> | undefined
+  let decoder: FileDecoder | undefined
   let head: Uint8Array = new Uint8Array()
-  for await (let chunk of chunks) {
-    if (decoder === undefined) {
-      chunk = head = joinBytes([head, chunk])
-      if (head.length < 2) continue
-      decoder = new TextDecoder(encodingOf(head))
+  try {
+    for await (let chunk of chunks) {
+      if (decoder === undefined) {
+        chunk = head = joinBytes([head, chunk])
+        if (head.length < 2) continue
+        decoder = new FileDecoder(head)
+      }
+      yield parser.read(decoder.decode(chunk, { isLast: false }), false)
     }
-    yield parser.read(decoder.decode(chunk, { stream: true }), false)
+    yield parser.read(decoder?.decode(new Uint8Array(), { isLast: true }) ?? decodeText(head), true)
+  } catch (error) {
+    throw error instanceof TextError ? new FileError(error.line, error.detail, { cause: error }) : error
   }
-  yield parser.read(decoder?.decode() ?? String.fromCharCode(...head), true)
 }
 
 class Parser {
@@ -179,8 +183,6 @@ class Parser {
   }
 
   #unescape(raw: string): string {
-    // The decoder puts this character in the place of invalid bytes. An export never contains it.
-    if (raw.includes('\ufffd')) this.#fail('the text is not UTF-8: save the file in that encoding')
     if (/[\r\n]/.test(raw)) this.#fail('a closing quote is missing; write a line break as \\n')
     try {
       return JSON.parse(`"${raw.replaceAll('\t', '\\t')}"`) as string

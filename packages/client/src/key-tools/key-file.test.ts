@@ -49,7 +49,7 @@ for (const [name, save] of Object.entries<(text: string) => string | Buffer>({
   'as written': (text) => text,
   'with a byte-order mark and CRLF': (text) => `\ufeff${text.replaceAll('\n', '\r\n')}`,
   'in UTF-16': (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
-  'in UTF-16BE without a mark': (text) => Buffer.from(text, 'utf16le').swap16(),
+  'in UTF-16BE': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
   'with one field per line': (text) => text.replace(/[{,]/g, '$&\r\t'),
   'with a comma too many or too few': (text) => text.replace('},', '}').replace(']', ',]'),
   'with quoted numbers and reversed fields': (text) =>
@@ -64,6 +64,15 @@ for (const [name, save] of Object.entries<(text: string) => string | Buffer>({
     }
   })
 }
+
+test('UTF-16 without a byte-order mark is rejected, and the error names the NUL', async () => {
+  const bytes = Buffer.from(old, 'utf16le')
+  for (const each of [bytes, Buffer.from(bytes).swap16()])
+    await assert.rejects(read(each), {
+      name: 'FileError',
+      message: /^line 1: .* NUL .*save the file as UTF-8$/,
+    })
+})
 
 test('the entries of a range response are read without it', async () => {
   assert.deepEqual(await read(oldLines.join('\n')), oldRows)

@@ -68,7 +68,7 @@ async function* chunksOf(heading: string, changes: AsyncIterable<KeyChange>): As
 /** Of `after`, only the mod revision is known. @throws Error unless the file starts with `heading` and is intact */
 export async function* savedChanges(path: string, heading: string): AsyncGenerator<KeyChange> {
   const chunks = createReadStream(path)[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>
-  const input = new Input(async () => (await chunks.next()).value)
+  const input = new Input(async () => (await chunks.next()).value, { name: path, allowsNul: true })
   if ((await input.readLine()) !== heading)
     throw new Error(`${path} exists, and is not from this undo; give --make-room another file name`)
   for (let number = 2; ; number++) {

@@ -1,21 +1,33 @@
 import { textOf } from '@etcd-ts/api'
-import { encodingOf } from '@etcd-ts/platform'
+import { FileDecoder, TextError, encodingOf } from '@etcd-ts/platform'
 
 const LINE_FEED = 0x0a
 const CARRIAGE_RETURN = 0x0d
 const BYTE_ORDER_MARK = '\ufeff'
 
-/** Reads input as raw bytes, or as lines in UTF-8 or UTF-16 with any line ending. */
+/** Reads input as raw bytes, or as lines with any line ending. Lines are bytes, unless a byte-order mark says UTF-16. */
 export class Input {
+  readonly #name: string
+  readonly #allowsNul: boolean
   readonly #next: () => Promise<Uint8Array | undefined>
   #held: Uint8Array = new Uint8Array()
-  /** Detected from the first line, and used for the whole input. */
+  /** From the first line. */
   #encoding: ReturnType<typeof encodingOf> | undefined
+  #utf16: FileDecoder | undefined
+  #lines = 0
   /** The line terminator, which a carriage return may precede. Undefined until the first line is complete. */
   #lineEnd: number | undefined
 
-  /** @param next returns the next chunk, or undefined at EOF */
-  constructor(next: () => Promise<Uint8Array | undefined>) {
+  /**
+   * @param next returns the next chunk, or undefined at EOF
+   * @param options `name` is for errors. `allowsNul`: whether a line may start with NULs, as a log's may after a power failure
+   */
+  constructor(
+    next: () => Promise<Uint8Array | undefined>,
+    { name = 'standard input', allowsNul = false } = {},
+  ) {
+    this.#name = name
+    this.#allowsNul = allowsNul
     this.#next = next
   }
 
@@ -26,7 +38,7 @@ export class Input {
     return Buffer.concat(chunks)
   }
 
-  /** Reads a line without its terminator, which the last line may lack. Returns undefined at EOF. */
+  /** Reads a line without its terminator, which the last line may lack. Returns undefined at EOF. @throws Error for a wrong encoding */
   async readLine(): Promise<string | undefined> {
     for (let searched = 0; ;) {
       const length = this.#lineLength(searched)
@@ -52,8 +64,7 @@ export class Input {
   #lineLength(from: number): number {
     const held = this.#held
     const end = this.#lineEnd ?? LINE_FEED
-    if (held.length === 0) return 0
-    const encoding = (this.#encoding ??= encodingOf(held))
+    const encoding = this.#encoding ?? encodingOf(held)
     if (encoding === 'utf-8') return held.indexOf(end, from) + 1
     const low = encoding === 'utf-16le' ? 0 : 1
     for (let at = from - (from % 2); at + 1 < held.length; at += 2)
@@ -61,10 +72,22 @@ export class Input {
     return 0
   }
 
-  /** Invalid UTF-8 is preserved, because keys and values are arbitrary bytes. */
   #decode(line: Uint8Array): string {
-    const encoding = this.#encoding ?? 'utf-8'
-    if (encoding !== 'utf-8') return new TextDecoder(encoding).decode(line)
+    this.#lines++
+    try {
+      if ((this.#encoding ??= encodingOf(line)) === 'utf-8') return this.#losslessText(line)
+      return (this.#utf16 ??= new FileDecoder(line)).decode(line, { isLast: true })
+    } catch (error) {
+      throw error instanceof TextError
+        ? new Error(`${this.#name}: ${error.message}`, { cause: error })
+        : error
+    }
+  }
+
+  /** Keys and values are arbitrary bytes, so invalid UTF-8 and NULs are preserved. */
+  #losslessText(line: Uint8Array): string {
+    // No command starts like this, but a line in UTF-16 without a byte-order mark does.
+    if (!this.#allowsNul && line.subarray(0, 2).includes(0)) throw new TextError(this.#lines, 'nul')
     const text = textOf(line)
     return text.startsWith(BYTE_ORDER_MARK) ? text.slice(1) : text
   }

@@ -1,4 +1,4 @@
-export { certificatesIn, validToMs } from '../tls-files.ts'
+export { certificatesIn } from '../tls-files.ts'
 export { type Certificate, CertificateError, verifyUsable } from './certificate.ts'
 export { DerReader, Tag } from './der.ts'
 export { type ClientTlsOptions, TlsDialer, type TlsTarget, dialerOf } from './dialer.ts'

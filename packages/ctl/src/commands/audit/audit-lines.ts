@@ -39,7 +39,7 @@ export async function* auditLines(path: string, warn: (text: string) => void): A
     const plain = file.endsWith(COMPRESSED) ? bytes.pipe(createGunzip()) : bytes
     bytes.on('error', (error) => plain.destroy(error))
     const chunks = plain[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>
-    const input = new Input(async () => (await chunks.next()).value)
+    const input = new Input(async () => (await chunks.next()).value, { name: file, allowsNul: true })
     let number = 0
     for (let text = await input.readLine(); text !== undefined; text = await input.readLine()) {
       number++

@@ -12,6 +12,7 @@ import {
   type Settled,
   WriteError,
 } from '@etcd-ts/client/key-tools'
+import { TextError } from '@etcd-ts/platform'
 import { printable } from '@etcd-ts/platform/terminal'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { callErrorText } from '../../connection/call-error.ts'
@@ -77,7 +78,9 @@ async function run(invocation: Invocation): Promise<void> {
   } catch (error) {
     if (error instanceof ExitError) throw error
     const code = error instanceof FileError ? ExitCode.InvalidInput : ExitCode.Error
-    throw new ExitError(code, printable(failureText(error)), { cause: error })
+    const isMisencoded = error instanceof FileError && error.cause instanceof TextError
+    const where = isMisencoded ? `${path === '-' ? 'standard input' : path}: ` : ''
+    throw new ExitError(code, printable(where + failureText(error)), { cause: error })
   }
 }
 

@@ -370,7 +370,7 @@ for (const { thrown, error } of [
     thrown: Object.assign(new Error("EACCES: permission denied, open 'c'"), { code: 'EACCES' }),
     error: 'open c: permission denied',
   },
-  { thrown: new TextError(7), error: 'c: line 7 is not in UTF-8: save the file in that encoding' },
+  { thrown: new TextError(7), error: 'c: line 7: the text is not UTF-8; save the file as UTF-8' },
 ]) {
   void test(`a configuration file that cannot be read: ${error}`, () => {
     const read = (): string => {

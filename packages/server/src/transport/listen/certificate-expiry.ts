@@ -1,4 +1,4 @@
-import { type Clock, validFromMs, validToMs } from '@etcd-ts/platform'
+import type { Clock } from '@etcd-ts/platform'
 import type { Logger } from '../../common/log/index.ts'
 import type { CertificateFile } from './tls-files.ts'
 import type { TlsSource } from './tls-source.ts'
@@ -10,7 +10,7 @@ const WARNING_TIME_MS = 30 * DAY_MS
 
 /** The earliest expiry among the certificates in a file, in milliseconds since the epoch. */
 export function expiryMs({ certificates }: CertificateFile): number {
-  return Math.min(...certificates.map(validToMs))
+  return Math.min(...certificates.map(({ validToDate }) => validToDate.getTime()))
 }
 
 /**
@@ -38,7 +38,7 @@ export async function watchCertificates(
 function warnOfDates(file: CertificateFile, clock: Clock, logger: Logger): void {
   const nowMs = clock.wallMs()
   const { flag, path, certificates } = file
-  const early = certificates.find((certificate) => validFromMs(certificate) > nowMs)
+  const early = certificates.find(({ validFromDate }) => validFromDate.getTime() > nowMs)
   if (early !== undefined)
     logger.warn('a TLS certificate is not valid yet', { flag, file: path, 'valid-from': early.validFrom })
   const leftMs = expiryMs(file) - nowMs

@@ -6,7 +6,6 @@ import {
   type Random,
   certificatesIn,
   makeDurableDirectory,
-  validToMs,
   writeDurablyNow,
 } from '@etcd-ts/platform'
 import { type EndpointUrl, type ServerConfig, type TlsConfig, noTls } from '../../common/config/index.ts'
@@ -75,7 +74,7 @@ function needsNewPair(certFile: string, keyFile: string, disk: Disk, clock: Cloc
     disk.exists(path) && disk.readFile(path).some((byte) => byte !== 0)
   try {
     if (!hasContent(certFile) || !hasContent(keyFile)) return true
-    return certificatesIn(disk.readFile(certFile)).some((each) => validToMs(each) < clock.wallMs())
+    return certificatesIn(disk.readFile(certFile)).some((each) => each.validToDate.getTime() < clock.wallMs())
   } catch {
     // The file may be an operator's. The listener reports the error.
     return false
