@@ -104,5 +104,5 @@ function makePair(
     hosts,
     isCa: false,
   })
-  return { cert, key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString() }
+  return { cert, key: privateKey.export({ type: 'pkcs8', format: 'pem' }) }
 }
