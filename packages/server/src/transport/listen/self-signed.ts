@@ -6,7 +6,6 @@ import {
   type Random,
   certificatesIn,
   makeDurableDirectory,
-  validToMs,
   writeDurablyNow,
 } from '@etcd-ts/platform'
 import { type EndpointUrl, type ServerConfig, type TlsConfig, noTls } from '../../common/config/index.ts'
@@ -69,13 +68,13 @@ export function selfSigned(
   return { ...noTls, certFile, keyFile, auto: true }
 }
 
-/** Development builds and etcd do not sync the files, so a power failure may have left them empty or zeroed. */
+/** etcd does not sync the files, so a power failure may have left them empty or zeroed. */
 function needsNewPair(certFile: string, keyFile: string, disk: Disk, clock: Clock): boolean {
   const hasContent = (path: string): boolean =>
     disk.exists(path) && disk.readFile(path).some((byte) => byte !== 0)
   try {
     if (!hasContent(certFile) || !hasContent(keyFile)) return true
-    return certificatesIn(disk.readFile(certFile)).some((each) => validToMs(each) < clock.wallMs())
+    return certificatesIn(disk.readFile(certFile)).some((each) => each.validToDate.getTime() < clock.wallMs())
   } catch {
     // The file may be an operator's. The listener reports the error.
     return false
@@ -105,5 +104,5 @@ function makePair(
     hosts,
     isCa: false,
   })
-  return { cert, key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString() }
+  return { cert, key: privateKey.export({ type: 'pkcs8', format: 'pem' }) }
 }
