@@ -149,6 +149,7 @@ void test('the packages hold what they need and nothing else', () => {
       'LICENSE',
       'NOTICE',
       'README.md',
+      'THIRD-PARTY-NOTICES.txt',
       'diagnostics.d.ts',
       'diagnostics.js',
       'index.d.ts',
