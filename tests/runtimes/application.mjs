@@ -8,7 +8,7 @@ export async function main() {
   assert.equal(whole.Etcd, Etcd)
   assert.equal(required.Etcd, Etcd)
   assert.equal(diagnostics.usageOf, usageOf)
-  assert.equal(whole.usageOf, undefined)
+  assert.ok(!('usageOf' in whole))
 
   const { options, otherCa } = JSON.parse(process.env.SETTINGS)
   await using etcd = new Etcd(options)
