@@ -105,9 +105,7 @@ async function burstShares(size) {
     )
     await Promise.allSettled(puts)
     await reader.unary(Range.path, Range.request.encode({ key: prefix }))
-    const { quotas = [] } = Usage.response.decode(
-      await reader.unary(Usage.path, Usage.request.encode({ prefix })),
-    )
+    const { quotas } = Usage.response.decode(await reader.unary(Usage.path, Usage.request.encode({ prefix })))
     shares.push((quotas[0]?.usedBytes ?? 0) / BURST_LIMIT_BYTES)
   }
   for (const client of [...clients, reader]) client.close()

@@ -9,7 +9,7 @@ const RULE = `\n\n${'-'.repeat(80)}\n\n`
 /** The directories of the packages to which the bundled files `inputs` belong. */
 export function bundledPackages(inputs) {
   const directories = inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/.exec(path) ?? [])
-  return [...new Set(directories)].toSorted()
+  return [...new Set(directories)].toSorted((a, b) => (a < b ? -1 : 1))
 }
 
 /** The text of a THIRD-PARTY-NOTICES.txt. @throws Error if a package has no licence file */

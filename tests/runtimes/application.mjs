@@ -1,4 +1,5 @@
 // The application that tests/src/package/runtimes.ts runs with every runtime, bundler and test runner.
+/* oxlint-disable import/default, import/no-named-as-default-member -- the types declare no default export, but CommonJS has one */
 import assert from 'node:assert/strict'
 import whole, { ConflictError, Etcd, Queue, probeEndpoint } from 'etcd-ts'
 import diagnostics, { usageOf } from 'etcd-ts/diagnostics'

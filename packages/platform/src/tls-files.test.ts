@@ -56,7 +56,7 @@ for (const { file, certificate: forCertificate, key: forKey } of [
     file: pem.replace(/MII.{20}/, 'MII'),
     certificate: 'the certificate is malformed, or is neither PEM nor DER',
   },
-  { file: String(encrypted), key: 'the key has a passphrase: remove it with `openssl pkey`' },
+  { file: encrypted, key: 'the key has a passphrase: remove it with `openssl pkey`' },
   {
     file: '-----BEGIN PRIVATE KEY-----\nMIIB\n-----END PRIVATE KEY-----',
     key: 'the private key is malformed, or is neither PEM nor DER',

@@ -402,7 +402,7 @@ function build([name, changes, arrange = usual]: Recipe): SetUp {
     return changed(draft, all(ordinary, change))
   })
   const { sent, trusted } = arrange(drafts)
-  const key = drafts[0]!.key.export({ type: 'pkcs8', format: 'pem' }).toString()
+  const key = drafts[0]!.key.export({ type: 'pkcs8', format: 'pem' })
   return { name, trusted: trusted.join(''), cert: sent.join(''), key }
 }
 
