@@ -18,6 +18,7 @@ export {
   type KnownChecksum,
 } from './backend.ts'
 export { type BackendImporter, BboltRows, type ImportProgress, type Imported } from './bbolt/import.ts'
+export { checkRoomForThreads } from './lmdb/addon-thread.ts'
 export { isBbolt } from './bbolt/format.ts'
 export { importBbolt, rebuildDataFile, rewriteRows } from './lmdb/rewrite-thread.ts'
 export { removeDatabase, replaceDatabase, writeDatabase } from './lmdb/replace-database.ts'

@@ -27,6 +27,12 @@ for (const [how, save] of Object.entries(savings)) {
   })
 }
 
+void test('a bundle with one certificate in UTF-8 and one in UTF-16 is rejected', () => {
+  const parts = [Buffer.from(pem), Buffer.from(`\ufeff${pem}`, 'utf16le')]
+  for (const file of [parts, parts.toReversed()])
+    assert.throws(() => certificatesIn(Buffer.concat(file)), /NUL.*save the file as UTF-8/)
+})
+
 void test('certificates and keys in DER', () => {
   assert.deepEqual(certificatesIn(certificate.raw).map(String), [certificate.toString()])
   const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey

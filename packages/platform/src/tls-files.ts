@@ -50,13 +50,18 @@ const contents: Readonly<Record<string, string>> = {
 }
 
 const SEQUENCE = 0x30
+const BEGIN = '-----BEGIN '
 
 /** The text in which to search for PEM blocks, or undefined for DER. @throws TextError */
 export function pemTextOf(file: Uint8Array): string | undefined {
   const bytes = Buffer.from(file)
-  // etcd skips any bytes around the blocks, so these need not be text.
-  if (bytes.includes('-----BEGIN ')) return bytes.toString('latin1')
-  return file[0] === SEQUENCE ? undefined : decodeText(file)
+  if (!bytes.includes(BEGIN)) return file[0] === SEQUENCE ? undefined : decodeText(file)
+  // etcd skips any bytes around the blocks, so these need not be text. But they must not hide a block, which `>>` of
+  // Windows PowerShell appends in UTF-16.
+  const text = bytes.toString('latin1')
+  const hiddenAt = text.indexOf(BEGIN.split('').join('\0'))
+  if (hiddenAt >= 0) throw new TextError(text.slice(0, hiddenAt).split('\n').length, 'nul')
+  return text
 }
 
 /** Returns the DER encoding of each block of the wanted kind, at least one. @throws TlsFileError, TextError */

@@ -107,6 +107,15 @@ void describe('with little address space', { skip: process.platform !== 'linux' 
       assert.match(output, /not enough address space to start a thread.*ulimit -v.*\n2\n$/)
     })
 
+  void test('a member without room for its first thread says so, and exits', async (t) => {
+    const server = await ServerProcess.start(t)
+    await server.stop()
+    server.program = limitedServer(1.5)
+    server.spawn()
+    assert.equal((await server.exit()).code, 1)
+    assert.match(server.log.tail(1), /not enough address space to start a thread.*ulimit -v/)
+  })
+
   void test('a program runs a cluster of three', async () => {
     const program = `
       const { startCluster } = require(${JSON.stringify(join(repositoryRoot, 'bin', 'embedded.js'))})

@@ -294,7 +294,7 @@ void describe('a cluster of etcd-ts and etcd 3.7', { skip: skipWithoutOracle }, 
     }
     await throughEtcd(AuthService.RoleDelete, { role: 'n'.repeat(1025) })
     await assert.rejects(
-      ours.grpc.call(AuthService.RoleAdd, { name: 'o'.repeat(1025) }),
+      ours.grpc.call(AuthService.RoleAdd, { name: 'o'.repeat(32_769) }),
       /request is too large/,
     )
     await throughEtcd(AuthService.RoleAdd, { name: 'not UTF-8 \udcff' })

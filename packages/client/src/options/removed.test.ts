@@ -33,6 +33,12 @@ const withTls: Record<string, Call> = {
 }
 const client = new TransportClient({ transport })
 
+class ReloadedTls {
+  get authorities() {
+    return 'pem'
+  }
+}
+
 class ReadOptions {
   readonly reader = 'mailer'
 }
@@ -40,7 +46,11 @@ class ReadOptions {
 for (const { calls, given, error } of [
   {
     calls: withTls,
-    given: [{ tls: { authorities: 'pem' } }, { tls: { authorities: 'pem', ca: 'pem' } }],
+    given: [
+      { tls: { authorities: 'pem' } },
+      { tls: { authorities: 'pem', ca: 'pem' } },
+      { tls: new ReloadedTls() },
+    ],
     error: '"authorities" in tls was removed; use "ca" instead',
   },
   {

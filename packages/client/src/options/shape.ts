@@ -23,11 +23,14 @@ export class Shape {
   readonly #place: string
   readonly #kinds: ReadonlyMap<string, Kind<unknown>>
   readonly #tolerates: Tolerance
+  /** The removed names that one of the fields has replaced. */
+  readonly #removed: readonly (readonly [word: string, replacement: string])[]
 
   constructor(place: string, fields: Readonly<Record<string, Kind<unknown>>>, tolerates: Tolerance) {
     this.#place = place
     this.#kinds = new Map(Object.entries(fields))
     this.#tolerates = tolerates
+    this.#removed = [...REMOVED].filter(([, replacement]) => replacement in fields)
   }
 
   /**
@@ -38,9 +41,12 @@ export class Shape {
   check(given: unknown): void {
     if (given === undefined) return
     if (!isRecord(given)) throw new TypeError(`${this.#place} must be an object, not ${describe(given)}`)
+    // Read by name, because `for...in` misses the getters of a class.
+    for (const [word, replacement] of this.#removed)
+      if ((given[word] ?? null) !== null)
+        throw new TypeError(`"${word}" in ${this.#place} was removed; use "${replacement}" instead`)
     for (const word in given) {
       const kind = this.#kinds.get(word)
-      if (kind === undefined) this.#checkNotRemoved(word, given)
       if (kind === undefined && this.#tolerates(word, given)) continue
       const value = given[word]
       if (value === undefined || (value === null && kind === undefined)) continue
@@ -60,12 +66,6 @@ export class Shape {
     } catch (error) {
       return Promise.reject(error)
     }
-  }
-
-  #checkNotRemoved(word: string, given: Readonly<Record<string, unknown>>): void {
-    const name = REMOVED.get(word)
-    if (name !== undefined && this.#kinds.has(name) && (given[word] ?? null) !== null)
-      throw new TypeError(`"${word}" in ${this.#place} was removed; use "${name}" instead`)
   }
 
   #checkValue(word: string, kind: Kind<unknown>, value: unknown): void {

@@ -35,8 +35,8 @@ export interface QueuePosition {
 
 /** The key range of the queue `name`. */
 export function queueOf(name: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
-  const key = joinBytes([name, bytesOf('/')])
-  return { key, rangeEnd: prefixEnd(key) }
+  const key = unpooled(joinBytes([name, bytesOf('/')]))
+  return { key, rangeEnd: unpooled(prefixEnd(key)) }
 }
 
 /** The range request that returns the owner of the queue `name`. */
