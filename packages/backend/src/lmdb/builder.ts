@@ -7,7 +7,7 @@ import { BulkFile, type Disk } from '@etcd-ts/platform'
 import { type Bucket, bucketIndex, bucketNames } from '../buckets.ts'
 import { CHECKSUM_BYTES, checksumAt, checksumOf, emptyDigests, encodeDigests } from '../checksums.ts'
 import { compareBytes } from '../key-order.ts'
-import { DIGESTS_KEY, FILE_MODE, PAGE_BYTES, encodeMetaPage, tableKey } from './file.ts'
+import { BUILT_TRANSACTION, DIGESTS_KEY, FILE_MODE, PAGE_BYTES, encodeMetaPage, tableKey } from './file.ts'
 import {
   Flag,
   HEADER_BYTES,
@@ -24,8 +24,6 @@ import {
   uint16,
 } from './pages.ts'
 
-/** The file looks as if this transaction had written all of it. */
-const TRANSACTION = 2
 const OFFSET_BYTES = 2
 /** LMDB moves the value of a larger node to overflow pages, so that a leaf has room for two nodes. */
 const NODE_BYTES_MAX = (PAGE_BYTES - HEADER_BYTES) / 2 - OFFSET_BYTES
@@ -78,7 +76,7 @@ class Output {
     const at = this.#bufferedBytes
     this.bytes.fill(0, at, at + HEADER_BYTES)
     setNumber(this.view, at, this.nextPage)
-    setNumber(this.view, at + TRANSACTION_AT, TRANSACTION)
+    setNumber(this.view, at + TRANSACTION_AT, BUILT_TRANSACTION)
     this.view.setUint8(at + KIND_AT, kind)
     this.#bufferedBytes += length
     this.nextPage += count
@@ -193,7 +191,7 @@ class TableBuilder {
     const count = Math.ceil((HEADER_BYTES + valueLength) / PAGE_BYTES)
     const referenceAt = this.add(key, valueLength, Flag.long, REFERENCE_BYTES)
     setNumber(this.leaf.view, referenceAt, output.nextPage)
-    setNumber(this.leaf.view, referenceAt + 8, TRANSACTION)
+    setNumber(this.leaf.view, referenceAt + 8, BUILT_TRANSACTION)
     setNumber(this.leaf.view, referenceAt + 16, count)
     this.#counts.overflowPages += count
     const at = output.append(count, Kind.long)
@@ -305,7 +303,7 @@ export class DataFileBuilder {
     for (const { key, value, flags } of rows.toSorted((a, b) => a.key.compare(b.key)))
       main.leaf.bytes.set(value, main.add(key, value.length, flags))
     const tables = { mainTable: main.finish(), freeTable: new TableBuilder(this.#output).finish() }
-    const head = { ...tables, lastPage: this.#output.nextPage - 1, transaction: TRANSACTION }
+    const head = { ...tables, lastPage: this.#output.nextPage - 1, transaction: BUILT_TRANSACTION }
     this.#output.flush()
     for (let page = 0; page < META_PAGES; page++) this.#writeAt(encodeMetaPage(page, head), page * PAGE_BYTES)
   }

@@ -143,6 +143,9 @@ export function removeStrayLocks(path: string): void {
   }
 }
 
+/** A file from `DataFileBuilder` looks as if this transaction had written all of it. It has no free list. */
+export const BUILT_TRANSACTION = 2
+
 /** The fields of a meta page. */
 export interface Head {
   readonly pageSize: number

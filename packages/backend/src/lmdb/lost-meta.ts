@@ -6,7 +6,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { corruptFile, isCorruptFile } from '../error.ts'
-import { DIGESTS_KEY, type Head, PAGE_BYTES, newestHead, survivingHeads } from './file.ts'
+import { BUILT_TRANSACTION, DIGESTS_KEY, type Head, PAGE_BYTES, newestHead, survivingHeads } from './file.ts'
 import {
   KIND_AT,
   Kind,
@@ -100,12 +100,13 @@ function withRoot(pages: PageFile, head: Head, page: number): Head {
   return { ...head, mainTable, lastPage: pages.filePages - 1 }
 }
 
-/** Every commit writes both roots, so together they outvote the transaction id in the meta page. */
+/**
+ * Every commit writes both roots, so together they outvote the transaction id in the meta page. Only a file that has just been
+ * built lacks the root of the free list.
+ */
 function renumbered(pages: PageFile, head: Head): Head {
-  const transaction = readRoot(pages, head.freeTable)
-  return transaction !== undefined && transaction === readRoot(pages, head.mainTable)
-    ? { ...head, transaction }
-    : head
+  const transaction = readRoot(pages, head.freeTable) ?? BUILT_TRANSACTION
+  return transaction === readRoot(pages, head.mainTable) ? { ...head, transaction } : head
 }
 
 function rootOf(table: Uint8Array): number {
