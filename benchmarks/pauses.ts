@@ -27,11 +27,20 @@ async function putAndGet(server: Server): Promise<void> {
   client.close()
 }
 
+/** The log keeps such values for a while, so V8 marks the heap again and again. After the lease grants, that heap is large. */
+async function putLargeValues(server: Server): Promise<void> {
+  const client = server.client()
+  const request = etcdserverpb.PutRequest.encode({ key: keyOf(PREFIX, 0), value: Buffer.alloc(256 * 1024) })
+  await inParallel(2000, 16, () => client.unary('/etcdserverpb.KV/Put', request))
+  client.close()
+}
+
 const PHASES: Readonly<Record<string, (server: Server) => Promise<unknown>>> = {
   'create a million keys': (server) => fill(server, PREFIX, KEYS),
   'update them': (server) => fill(server, PREFIX, KEYS),
   '500,000 puts and gets': putAndGet,
   '500,000 lease grants': (server) => grantLeases(server, REQUESTS),
+  '2,000 puts of 256 KiB': putLargeValues,
 }
 
 /** @returns the longest pause of each phase, in milliseconds */
