@@ -27,6 +27,25 @@ for (const [how, save] of Object.entries(savings)) {
   })
 }
 
+const retired = read('other.crt')
+for (const [how, text] of Object.entries({
+  'commented out': retired.replaceAll(/^(?=.)/gm, '# '),
+  'commented out in its first line': `#${retired}`,
+  'commented out in one line, with another': `# ${retired.replaceAll('\n', '').repeat(2)}\n`,
+  'without its last line': retired.replace(/-----END.*\n/, ''),
+  truncated: `${retired.slice(0, 300)}\n`,
+  'only named in a comment': '# paste from -----BEGIN CERTIFICATE----- on\n',
+}))
+  void test(`a bundle skips a certificate that is ${how}`, () => {
+    for (const file of [text + pem, pem + text])
+      assert.deepEqual(certificatesIn(Buffer.from(file)).map(String), [certificate.toString()])
+  })
+
+void test('a bundle has every certificate of the files that it was joined from', () => {
+  for (const part of [pem.trim(), `\ufeff${pem}`, `${pem.trim()} `])
+    assert.equal(certificatesIn(Buffer.from(part.repeat(3))).length, 3)
+})
+
 void test('a bundle with one certificate in UTF-8 and one in UTF-16 is rejected', () => {
   const parts = [Buffer.from(pem), Buffer.from(`\ufeff${pem}`, 'utf16le')]
   for (const file of [parts, parts.toReversed()])

@@ -51,6 +51,11 @@ const contents: Readonly<Record<string, string>> = {
 
 const SEQUENCE = 0x30
 const BEGIN = '-----BEGIN '
+/**
+ * Matches a block, or any other text up to the end of its line. As in etcd, a block therefore does not count if it is commented
+ * out, or if the next one begins before its end.
+ */
+const BLOCK_OR_TEXT = /-----BEGIN ([A-Z0-9 ]+)-----((?:(?!-----BEGIN )[^])*?)-----END \1-----|[!-~].*/g
 
 /** The text in which to search for PEM blocks, or undefined for DER. @throws TextError */
 export function pemTextOf(file: Uint8Array): string | undefined {
@@ -72,12 +77,11 @@ export function derIn(
   if (file.length === 0) throw new TlsFileError('the file is empty')
   const text = pemTextOf(file)
   if (text === undefined) return [Buffer.from(file)]
-  const blocks = [...text.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----/gs)].map(
-    ([, label = '', body = '']) => {
-      const plain = label.replace(/^.*(?=PRIVATE KEY$)/, '')
-      return { content: contents[plain] ?? plain.toLowerCase(), label, body }
-    },
-  )
+  const blocks = [...text.matchAll(BLOCK_OR_TEXT)].flatMap(([, label, body = '']) => {
+    if (label === undefined) return []
+    const plain = label.replace(/^.*(?=PRIVATE KEY$)/, '')
+    return { content: contents[plain] ?? plain.toLowerCase(), label, body }
+  })
   const found = blocks.filter(({ content }) => content === wanted)
   if (found.length === 0) {
     const [first] = blocks
