@@ -181,11 +181,12 @@ function isValidMeta(meta: Buffer, pageSize: number): boolean {
   )
 }
 
-/** Returns those meta pages that are well-formed, in a file with pages of PAGE_BYTES. */
+/** Returns those meta pages that are well-formed and in their own place, in a file with pages of PAGE_BYTES. */
 export function survivingHeads(file: number, path: string): Head[] {
-  return [0, PAGE_BYTES].flatMap((at) => {
+  return [0, 1].flatMap((page) => {
     try {
-      return [readMeta(file, at, path)].filter((bytes) => isValidMeta(bytes, PAGE_BYTES)).map(headOf)
+      const meta = readMeta(file, page * PAGE_BYTES, path)
+      return isValidMeta(meta, PAGE_BYTES) && meta[0] === page ? [headOf(meta)] : []
     } catch (error) {
       if (isCorruptFile(error)) return []
       throw error

@@ -69,12 +69,10 @@ function findHead(descriptor: number, path: string): Head | undefined {
   const heads = survivingHeads(descriptor, path)
   if (heads[0] === undefined) return undefined
   const pages = new PageFile(path, { owner: { descriptor }, head: heads[0] })
-  const [newer, older] = heads
-    .map((each) => renumbered(pages, each))
-    .sort((a, b) => b.transaction - a.transaction)
-  const head = { ...newer!, isRecovered: true } as const
+  const [newer, older] = credibleHeads(pages, heads)
+  if (newer === undefined) return undefined
+  const head = { ...newer, isRecovered: true } as const
   if (older !== undefined) {
-    if (head.transaction > older.transaction + 1) return undefined
     if (readRoot(pages, head.mainTable) === head.transaction && isMainTable(pages, 0))
       return withRoot(pages, head, rootOf(head.mainTable))
     // A file without digests has nothing to search for.
@@ -88,6 +86,13 @@ function findHead(descriptor: number, path: string): Head | undefined {
   // A failed attempt at a commit can leave such a page too, and so can a value that imitates one.
   if (others.length > 0 || root?.transaction !== transaction) return undefined
   return withRoot(pages, { ...head, transaction }, root.page)
+}
+
+/** The newest first. Two meta pages are at most one commit apart. Otherwise one is wrong, and counts as lost. */
+function credibleHeads(pages: PageFile, stated: readonly Head[]): Head[] {
+  const heads = stated.map((each) => renumbered(pages, each)).sort((a, b) => b.transaction - a.transaction)
+  if (heads[0]!.transaction <= heads.at(-1)!.transaction + 1) return heads
+  return heads.filter((each) => readRoot(pages, each.mainTable) === each.transaction).slice(0, 1)
 }
 
 /** Derives the record of the main table from its only page. */
