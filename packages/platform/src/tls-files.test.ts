@@ -41,6 +41,14 @@ for (const [how, text] of Object.entries({
       assert.deepEqual(certificatesIn(Buffer.from(file)).map(String), [certificate.toString()])
   })
 
+void test('a truncated revocation list is never skipped', () => {
+  const list = pem.replaceAll('CERTIFICATE', 'X509 CRL')
+  const cut = list.slice(0, 300)
+  for (const file of [`${cut}\n${list}`, cut + list, list + cut])
+    assert.throws(() => derIn(Buffer.from(file), 'revocation list'), /revocation list is truncated/)
+  assert.equal(certificatesIn(Buffer.from(`${cut}\n${pem}`)).length, 1)
+})
+
 void test('a bundle has every certificate of the files that it was joined from', () => {
   for (const part of [pem.trim(), `\ufeff${pem}`, `${pem.trim()} `])
     assert.equal(certificatesIn(Buffer.from(part.repeat(3))).length, 3)

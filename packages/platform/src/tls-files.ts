@@ -51,14 +51,11 @@ const contents: Readonly<Record<string, string>> = {
 
 const SEQUENCE = 0x30
 const BEGIN = '-----BEGIN '
-/**
- * Matches a block, or any other text up to the end of its line. As in etcd, a block therefore does not count if it is commented
- * out, or if the next one begins before its end.
- */
-const BLOCK_OR_TEXT = /-----BEGIN ([A-Z0-9 ]+)-----((?:(?!-----BEGIN )[^])*?)-----END \1-----|[!-~].*/g
+/** Matches a block, or any other text up to the end of its line. As in etcd, a block that is commented out is therefore text. */
+const BLOCK_OR_TEXT = /-----BEGIN ([A-Z0-9 ]+)-----(?:((?:(?!-----BEGIN )[^])*?)-----END \1-----)?|[!-~].*/g
 
 /** The text in which to search for PEM blocks, or undefined for DER. @throws TextError */
-export function pemTextOf(file: Uint8Array): string | undefined {
+function pemTextOf(file: Uint8Array): string | undefined {
   const bytes = Buffer.from(file)
   if (!bytes.includes(BEGIN)) return file[0] === SEQUENCE ? undefined : decodeText(file)
   // etcd skips any bytes around the blocks, so these need not be text. But they must not hide a block, which `>>` of
@@ -69,18 +66,29 @@ export function pemTextOf(file: Uint8Array): string | undefined {
   return text
 }
 
+/** The blocks of a PEM file, or undefined for DER. A truncated block has no body. @throws TextError */
+export function pemBlocksIn(file: Uint8Array): { label: string; body: string | undefined }[] | undefined {
+  const text = pemTextOf(file)
+  if (text === undefined) return undefined
+  return [...text.matchAll(BLOCK_OR_TEXT)].flatMap(([, label, body]) => (label ? { label, body } : []))
+}
+
 /** Returns the DER encoding of each block of the wanted kind, at least one. @throws TlsFileError, TextError */
 export function derIn(
   file: Uint8Array,
   wanted: 'certificate' | 'private key' | 'revocation list',
 ): readonly Buffer[] {
   if (file.length === 0) throw new TlsFileError('the file is empty')
-  const text = pemTextOf(file)
-  if (text === undefined) return [Buffer.from(file)]
-  const blocks = [...text.matchAll(BLOCK_OR_TEXT)].flatMap(([, label, body = '']) => {
-    if (label === undefined) return []
+  const all = pemBlocksIn(file)
+  if (all === undefined) return [Buffer.from(file)]
+  const blocks = all.flatMap(({ label, body }) => {
     const plain = label.replace(/^.*(?=PRIVATE KEY$)/, '')
-    return { content: contents[plain] ?? plain.toLowerCase(), label, body }
+    const content = contents[plain] ?? plain.toLowerCase()
+    if (body !== undefined) return { content, label, body }
+    // Other truncated blocks are skipped, as in etcd. Skipping this one would admit the clients that it revokes.
+    if (content === wanted && wanted === 'revocation list')
+      throw new TlsFileError('a revocation list is truncated: it has no END line')
+    return []
   })
   const found = blocks.filter(({ content }) => content === wanted)
   if (found.length === 0) {
