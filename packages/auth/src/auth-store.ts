@@ -68,6 +68,11 @@ export class AuthStore {
     return this.#isEnabled
   }
 
+  /** Whether a member that is ahead may have authentication enabled, which needs the user root. */
+  get mayBeEnabled(): boolean {
+    return this.#users.has(ROOT)
+  }
+
   get revision(): number {
     return this.#revision
   }

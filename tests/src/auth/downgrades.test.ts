@@ -10,11 +10,11 @@ type Access = Permission[0]
 const cases: readonly { readonly grants: readonly Access[]; readonly remaining: readonly Access[] }[] = [
   { grants: ['READWRITE', 'READ'], remaining: ['READ'] },
   { grants: ['READWRITE', 'READWRITE', 'WRITE'], remaining: ['WRITE'] },
-  { grants: ['WRITE', 'READ'], remaining: ['WRITE', 'READ'] },
-  { grants: ['READ', 'WRITE'], remaining: ['READ', 'WRITE'] },
+  { grants: ['WRITE', 'READ'], remaining: ['READ'] },
+  { grants: ['READ', 'WRITE'], remaining: ['WRITE'] },
 ]
 
-void test('a downgrade replaces a READWRITE that is not the first with its key', async (t) => {
+void test('a downgrade replaces a permission that is not the first with its key', async (t) => {
   const cluster = await ClusterProcess.start(t)
   for (const through of cluster.members)
     for (const { grants, remaining } of cases) {

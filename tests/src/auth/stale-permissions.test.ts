@@ -41,7 +41,7 @@ async function start(t: TestContext, ...more: readonly string[]) {
 
 for (const by of ['log', 'snapshot'])
   void test(
-    `a member that catches up by ${by} checks its new watchers again`,
+    `a member that catches up by ${by} checks its watchers again`,
     tier('long', by !== 'log'),
     async (t) => {
       const {
@@ -74,14 +74,14 @@ for (const by of ['log', 'snapshot'])
       if (by === 'snapshot')
         for (let i = 0; i < 300; i++) await root.call(KVService.Put, { key: toBytes('filler') })
       const cases = [
-        [earlier, ['event']],
+        [earlier, ['permission denied']],
         [
           await watch(stale.grpc, app, 'kept', 'revoked', 'restored'),
           ['event', 'permission denied', 'event'],
         ],
         [await watch(stale.grpc, deleted, 'kept'), ['invalid auth token']],
         [await watch(stale.grpc, changed, 'kept'), ['invalid auth token']],
-        // The proxy would serve the second watcher of a key from the first.
+        // The proxy must not serve the second watcher of a key from the first.
         [await watch(proxy, admin, 'revoked'), ['event']],
         [await watch(proxy, app, 'revoked'), ['permission denied']],
         [await watch(proxy, deleted, 'kept'), ['invalid auth token']],
@@ -138,11 +138,53 @@ void test('a member that was down while authentication was enabled gives anonymo
 
   assert.deepEqual(await stream.outcomes(), ['user name is empty'])
   assert.doesNotMatch(await json.text(), /events/)
-  assert.equal(await secretV2.text(), '')
+  assert.match(await secretV2.text(), /^\{"errorCode":110,[^\n]*\n$/)
   assert.match(await publicV2.text(), /"new"/)
   await Promise.all(waiting)
   for (const response of await Promise.all(waitingV2))
     assert.match(await response.text(), /Insufficient credentials|timed out/)
   snapshot.send({})
   assert.match((await snapshot.ended).text, /user name is empty/)
+})
+
+void test('a member that is behind does not obey a deleted administrator', async (t) => {
+  const { cluster, leader, stale } = await start(t, '--enable-v2')
+  const root = leader.grpc
+  const sendV2 = ({ endpoint } = leader, user: string, method: string, path: string, body?: object) =>
+    fetch(`http://${endpoint}/v2/${path}`, {
+      method,
+      headers: { 'content-type': 'application/json', authorization: `Basic ${btoa(`${user}:${user}`)}` },
+      body: JSON.stringify(body),
+    })
+  await addUser(root, 'admin', 'root')
+  for (const user of ['root', 'admin'])
+    await sendV2(leader, 'root', 'PUT', `auth/users/${user}`, { user, password: user, roles: ['root'] })
+  await sendV2(leader, 'root', 'PUT', 'auth/enable')
+  await enableAuth(root)
+  await root.call(KVService.Put, { key: toBytes('key') })
+  stale.grpc.token = await signIn(stale.grpc, 'admin')
+
+  // The member still reaches the leader, and would forward its proposals.
+  cluster.delay(leader, stale, 600)
+  await root.call(AuthService.UserDelete, { name: 'admin' })
+  assert.ok((await sendV2(leader, 'root', 'DELETE', 'auth/users/admin')).ok)
+  const { ClusterService: Cluster } = etcdserverpb
+  const { ACTIVATE } = etcdserverpb.AlarmAction
+  const calls = [
+    stale.grpc.call(KVService.Compact, { revision: 2n }),
+    stale.grpc.call(Cluster.MemberAdd, { peerURLs: ['http://127.0.0.1:1'], isLearner: true }),
+    stale.grpc.call(MaintenanceService.Alarm, { action: ACTIVATE, alarm: etcdserverpb.AlarmType.NOSPACE }),
+  ].map((call) => assert.rejects(call, /invalid auth token|timed out/))
+  const requests = [
+    sendV2(stale, 'admin', 'PUT', 'keys/key?value=mine'),
+    sendV2(stale, 'admin', 'PUT', 'auth/users/other', { user: 'other', password: 'other' }),
+  ]
+  await Promise.all(calls)
+  for (const response of await Promise.all(requests))
+    assert.match(await response.text(), /Insufficient credentials|timed out/)
+
+  cluster.heal()
+  await root.call(KVService.Range, { key: toBytes('key'), revision: 1n })
+  assert.equal((await root.call(Cluster.MemberList, {})).members.length, 3)
+  assert.deepEqual((await root.call(MaintenanceService.Alarm, {})).alarms, [])
 })

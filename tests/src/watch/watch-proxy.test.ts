@@ -190,7 +190,7 @@ void test('watchers that join or ask for progress during a burst get every event
   await assertEvents(streams, 90, [...revisions, await put(grpc, 'k')])
 })
 
-void test('a member checks the credentials of every watcher, although users share watchers', async (t) => {
+void test('the tokens of one user share a watcher, and a member checks each of them', async (t) => {
   const member = await ServerProcess.start(t, { flags: [QUICK_PASSWORDS] })
   const client = clientOf(t, await startGrpcProxy(t, [member]))
   const root = new GrpcClient(member.endpoint)
@@ -204,11 +204,11 @@ void test('a member checks the credentials of every watcher, although users shar
     await eventually('a response', SOON_MS, () => stream.revisions.size + stream.rejections.length > 0)
     return stream
   }
-  const [aliceToken, bobToken] = [await signIn(root, 'alice'), await signIn(root, 'bob')]
-  const [alice, bob] = [await watch(aliceToken), await watch(bobToken)]
-  await eventually('one watcher', SOON_MS, async () => (await watchersAt(member)) === 1)
+  const aliceToken = await signIn(root, 'alice')
+  const alice = [await watch(aliceToken), await watch(await signIn(root, 'alice'))]
+  const bob = [await watch(await signIn(root, 'bob')), await watch(await signIn(root, 'bob'))]
+  await eventually('one watcher for each user', SOON_MS, async () => (await watchersAt(member)) === 2)
 
-  // The shared watcher was created with the token of alice.
   await root.call(AuthService.UserRevokeRole, { name: 'alice', role: 'reader' })
   const rejected = [await watch(aliceToken), await watch(await signIn(root, 'eve')), await watch()]
   await root.call(AuthService.UserChangePassword, { name: 'alice', password: 'new' })
@@ -218,22 +218,23 @@ void test('a member checks the credentials of every watcher, although users shar
     [['permission denied'], ['permission denied'], ['user name is empty'], ['invalid auth token']],
   )
 
-  // Neither reads, so both fall behind. They resume with their own tokens.
-  for (const { call } of [alice, bob]) call.pause(true)
+  // One does not read, so it falls behind. It resumes with its own token.
+  bob[0]!.call.pause(true)
   const revisions = []
-  const carol = await watch(root.token)
   while (revisions.length < 16) revisions.push(await put(root, 'key', 'x'.repeat(1024 * 1024)))
-  await assertEvents([carol], 1, revisions)
-  for (const { call } of [alice, bob]) call.pause(false)
-  await assertEvents([bob], 1, revisions)
-  await eventually('the end of the stream', SOON_MS, () => alice.end !== undefined)
-  assert.match(alice.end!, /^14 cannot resume a watcher: .*invalid auth token/)
-  assert.ok(alice.revisions.get(0n)!.length < revisions.length)
+  await assertEvents([bob[1]!], 1, revisions)
+  bob[0]!.call.pause(false)
+  await assertEvents(bob, 1, revisions)
+  for (const stream of alice) {
+    await eventually('the end of the stream', SOON_MS, () => stream.end !== undefined)
+    assert.match(stream.end!, /^14 cannot resume a watcher: .*(permission denied|invalid auth token)/)
+    assert.deepEqual(stream.revisions.get(0n), [])
+  }
   assert.deepEqual(
     rejected.flatMap((stream) => [...stream.revisions]),
     [],
   )
-  await eventually('one watcher again', SOON_MS, async () => (await watchersAt(member)) === 1)
+  await eventually('one watcher', SOON_MS, async () => (await watchersAt(member)) === 1)
 })
 
 void test('a limit on streams, a compaction and a member without a leader', async (t) => {

@@ -156,7 +156,8 @@ function isSuccess({ status }: HttpResponse): boolean {
 /** @throws KeysError for an error response, Error if the body is not a v2 API response */
 function decode(response: HttpResponse): KeysResponse {
   const message = parseMessage(response)
-  if (!isSuccess(response)) {
+  // A watch that loses its permission has already sent its status.
+  if (!isSuccess(response) || 'errorCode' in message) {
     const { errorCode = 0, message: text = '', cause = '', index = 0 } = message as Partial<WireError>
     throw new KeysError(`${errorCode}: ${text} (${cause}) [${index}]`)
   }

@@ -48,6 +48,8 @@ export interface Transport {
 }
 
 export interface StreamListener {
+  /** The initial metadata, before any message. Only a transport over HTTP/2 has it. */
+  onHeaders?(metadata: Metadata): void
   /** The message is a view that is valid only during the callback. */
   onMessage(message: Uint8Array): void
   /** `write` may be called again. */

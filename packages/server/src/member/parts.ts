@@ -11,7 +11,7 @@ import { Audit } from '../state-machine/audit/audit.ts'
 import { Access } from '../state-machine/auth/access.ts'
 import { Grants } from '../state-machine/auth/grants.ts'
 import { openTokens } from '../state-machine/auth/open-tokens.ts'
-import { Rechecks } from '../state-machine/auth/rechecks.ts'
+import { WatchReviews } from '../state-machine/auth/watch-reviews.ts'
 import { Requesters } from '../state-machine/auth/requesters.ts'
 import { BootstrapRecord } from '../storage/bootstrap/bootstrap-record.ts'
 import type { OpenStorage } from '../storage/bootstrap/open-storage.ts'
@@ -141,8 +141,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const requesters = new Requesters({ ...base, authStore, tokens })
   const audit = ports.auditFile && new Audit(ports.auditFile, requesters, budget.responses)
   const grants = new Grants({ ...base, authStore, peerReleases })
-  const rechecks = new Rechecks({ loop, clock, barrier })
-  const auth = { authStore, rechecks, grants, passwords, access, tokens, requesters, audit }
+  const watchReviews = new WatchReviews({ ...base, loop })
+  const auth = { authStore, watchReviews, grants, passwords, access, tokens, requesters, audit }
   const member = {
     ...base,
     ...auth,

@@ -60,6 +60,7 @@ export class SocketTransport implements Transport {
     options.onEndpoint?.(client.authority)
     const stream = client.stream(path, options)
     this.#clientOf.set(stream, client)
+    stream.onHeaders = (metadata) => listener.onHeaders?.(metadata)
     stream.onMessage = (message) => listener.onMessage(message)
     stream.onDrain = () => listener.onDrain()
     stream.onEnd = ({ code, message }, metadata, unprocessed) => {

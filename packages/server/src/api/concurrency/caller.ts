@@ -12,6 +12,7 @@ import {
 } from '@etcd-ts/grpc'
 import { type LocalParts, LocalTransport } from '../rpc/local-transport.ts'
 import { failOnRejection, statusOf, unary } from '../rpc/respond.ts'
+import { denialIn } from '../rpc/watch-denial.ts'
 
 export type ClientFor = (call: CallContext) => TransportClient
 
@@ -70,7 +71,8 @@ export function unaryFor<Request, RequestInit, Response, ResponseInit>(
 
 /** Converts an error to a status. As in etcd, the message is kept and the code becomes Unknown. */
 export function unknown(error: unknown): Status {
-  if (error instanceof RpcError) return { code: Code.Unknown, message: error.detail }
+  if (error instanceof RpcError)
+    return { code: Code.Unknown, message: denialIn(error.detail) ?? error.detail }
   // The client reports the reason for which a watcher was cancelled as a plain Error.
   const isReason = error instanceof Error && error.constructor === Error
   const status = isReason ? { code: Code.Unknown, message: error.message } : statusOf(error)

@@ -11,6 +11,7 @@ import {
 } from '@etcd-ts/client'
 import { type CallContext, Code, type Method, type StreamCall } from '@etcd-ts/grpc'
 import { callerGone, statusOf } from '../rpc/respond.ts'
+import { denialIn } from '../rpc/watch-denial.ts'
 import { type ClientFor, leaseOf, unaryFor, unknown } from './caller.ts'
 import { type QueueParts, leaveQueue } from './leave-queue.ts'
 
@@ -67,13 +68,16 @@ async function campaign(
   } catch (error) {
     if (error instanceof ApiError && error.reason === 'sessionExpired')
       throw new ApiError('electionNotLeader')
-    const isOutage =
-      (error instanceof ApiError || error instanceof RpcError) && error.code === Code.Unavailable
-    if (gone.aborted || !(place.isFirst || isOutage))
+    if (gone.aborted || !(place.isFirst || isOutage(error)))
       await leaveQueue(call, contender, place.createRevision, parts)
     throw error
   }
   return { header: place.header, leader }
+}
+
+function isOutage(error: unknown): boolean {
+  if (error instanceof RpcError && denialIn(error.detail) !== undefined) return false
+  return (error instanceof ApiError || error instanceof RpcError) && error.code === Code.Unavailable
 }
 
 /** Streams every new leader and every proclaimed value until the call is cancelled. */

@@ -45,7 +45,7 @@ export interface DispatchParts {
   readonly streams: OpenStreams
   readonly selfHealing: Pick<SelfHealingState, 'condition'>
   readonly tasks: Pick<Tasks, 'isStopped'>
-  readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
+  readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot' | 'mayBeEnabled'>
   readonly requesters: Pick<Requesters, 'resolveToken' | 'of'>
   readonly activity: Pick<Activity, 'countRequest'>
   readonly scheduler: Scheduler
@@ -117,7 +117,7 @@ function dispatchUnary(
       resolving.then(() => call.ended || run(call, request, traced)),
     )
   const resolveToken = (call: UnaryCall): Promise<void> | undefined =>
-    row.checked === 'caughtUp' && parts.selfHealing.condition.is === 'joining'
+    catchesUpFirst(row, parts)
       ? parts.loop.catchUp().then(() => requesters.resolveToken(call))
       : requesters.resolveToken(call)
   const runComplex = row.method === KVService.Txn ? complexTxns(row, method as TxnMethod, parts) : undefined
@@ -143,6 +143,12 @@ function dispatchUnary(
     }
   }
   return { kind: 'unary', handle }
+}
+
+function catchesUpFirst({ checked }: MethodRow, { selfHealing, authStore }: DispatchParts): boolean {
+  if (checked === 'onArrival') return false
+  // Without authentication, a member that lacks a quorum rejects a change immediately, like etcd.
+  return selfHealing.condition.is === 'joining' || (checked === 'caughtUp' && authStore.mayBeEnabled)
 }
 
 /** The stages of `dispatchUnary` in steps, for a txn with very many fields or levels. */

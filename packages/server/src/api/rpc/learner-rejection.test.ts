@@ -31,7 +31,7 @@ function callLearner(path: string, version: string | undefined): Promise<Status>
       scheduler: new Scheduler(systemClock),
       tasks: { isStopped: false },
       selfHealing: { condition: { is: 'serving' } },
-      authStore: { isEnabled: false, checkRoot() {} },
+      authStore: { isEnabled: false, mayBeEnabled: false, checkRoot() {} },
       requesters: { resolveToken: () => undefined, of: () => undefined },
       activity: { countRequest() {} },
     },

@@ -18,14 +18,14 @@ export interface MethodRow {
   readonly method: ServiceMethod
   readonly needs: MethodNeed
   /**
-   * When a restarted member checks the caller of a unary method. Until it has rejoined its cluster, it may not know that
-   * authentication has been enabled or a user deleted.
+   * When a member checks the caller of a unary method. While it is behind, it may not know that authentication has been enabled or a
+   * user deleted. The first two are for changes that `apply/` does not check again, and that need a leader in any case.
    *
-   * - `caughtUp`: after it has applied what it missed. This is for changes to the cluster whose `needs` are checked only here, and not
-   *   again by `apply/`. They need a leader in any case.
+   * - `caughtUp`: after a read index, if authentication may be enabled.
+   * - `rejoined`: after a read index if it has not caught up since its start.
    * - `onArrival`: with the users and roles that it has.
    */
-  readonly checked: 'caughtUp' | 'onArrival'
+  readonly checked: 'caughtUp' | 'rejoined' | 'onArrival'
   /** What the audit log records. `writes` includes denials. */
   readonly audit: 'writes' | 'denials' | 'none'
   /**
@@ -70,8 +70,8 @@ const rows: readonly Columns[] = [
   [KV.Compact,                 'root',      'caughtUp',  'writes',  'current',  'counted',   'other'],
   [Watch.Watch,                'keys',      'onArrival', 'denials', 'current',  'uncounted', 'other'],
 
-  [Lease.LeaseGrant,           'user',      'caughtUp',  'writes',  'current',  'counted',   'write'],
-  [Lease.LeaseRevoke,          'user',      'caughtUp',  'writes',  'current',  'counted',   'write'],
+  [Lease.LeaseGrant,           'user',      'rejoined',  'writes',  'current',  'counted',   'write'],
+  [Lease.LeaseRevoke,          'user',      'rejoined',  'writes',  'current',  'counted',   'write'],
   [Lease.LeaseKeepAlive,       'keys',      'onArrival', 'denials', 'voters',   'uncounted', 'spared'],
   [Lease.LeaseTimeToLive,      'user',      'onArrival', 'denials', 'voters',   'counted',   'other'],
   [Lease.LeaseLeases,          'user',      'onArrival', 'denials', 'voters',   'counted',   'other'],

@@ -26,7 +26,7 @@ class Fixture {
     scheduler: new Scheduler(systemClock),
     tasks: { isStopped: false },
     selfHealing: { condition: { is: 'serving' } },
-    authStore: { isEnabled: false, checkRoot() {} },
+    authStore: { isEnabled: false, mayBeEnabled: false, checkRoot() {} },
     requesters: { resolveToken: () => undefined, of: () => undefined },
     activity: { countRequest() {} },
   }

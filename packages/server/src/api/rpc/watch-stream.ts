@@ -1,26 +1,18 @@
 import { ApiError, etcdserverpb, type etcdts, isOpenEnd } from '@etcd-ts/api'
-import type { AuthStore } from '@etcd-ts/auth'
-import { statusText } from '@etcd-ts/client'
-import { type ResponseBudget, Code, InternalStatus, type Status, type StreamCall } from '@etcd-ts/grpc'
+import { type ResponseBudget, Code, type Status, type StreamCall } from '@etcd-ts/grpc'
 import { type WatchBatch, type WatchHub, WatchReceiver, Watcher, Wants } from '@etcd-ts/mvcc'
 import type { Clock, Random, Timer } from '@etcd-ts/platform'
 import type { ActiveWatchStream, Activity } from '../activity/activity.ts'
 import { KEY_BYTES_MAX as SHOWN_KEY_BYTES_MAX } from '../activity/prefix-counts.ts'
-import type { Audit } from '../../state-machine/audit/audit.ts'
-import { auditedRequest } from '../../state-machine/audit/audited-request.ts'
-import type { Admitted, Rechecks } from '../../state-machine/auth/rechecks.ts'
-import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import { statusOf } from './respond.ts'
+import { type GuardedStream, WatchAccess, type WatchAccessParts } from './watch-access.ts'
 import { CatchUpResponses } from './watch-catch-up.ts'
+import { denialStatus, endsOtherWatchers } from './watch-denial.ts'
 import { type WatchEvents, type WatchId, type WatchWriter, sharedEvents, watchIdOf } from './watch-writer.ts'
 
-export interface WatchStreamParts {
+export interface WatchStreamParts extends WatchAccessParts {
   readonly watches: WatchHub
-  readonly authStore: Pick<AuthStore, 'checkRead' | 'revision' | 'isEnabled'>
-  readonly requesters: Pick<Requesters, 'of' | 'resolveToken'>
-  readonly rechecks: Rechecks
-  readonly audit?: Audit | undefined
   readonly responseBudget: ResponseBudget
   readonly writer: WatchWriter
   readonly clock: Clock
@@ -47,8 +39,7 @@ const FROM_ZERO = Uint8Array.of(0)
 
 const { FilterType } = etcdserverpb
 
-class StreamWatcher extends Watcher implements Admitted {
-  declare readonly receiver: WatchStream
+class StreamWatcher extends Watcher {
   readonly id: WatchId
   readonly fragment: boolean
   readonly progressNotify: boolean
@@ -63,15 +54,6 @@ class StreamWatcher extends Watcher implements Admitted {
     this.fragment = request.fragment
     this.progressNotify = request.progressNotify
   }
-
-  recheck(): void {
-    this.receiver.recheck(this)
-  }
-}
-
-/** Changes whenever a permission check may. Enabling authentication does not change the auth revision. */
-function authStateOf({ revision, isEnabled }: WatchStreamParts['authStore']): number {
-  return isEnabled ? revision : -1
 }
 
 function isLagging({ state, graceMs }: Watcher): boolean {
@@ -90,7 +72,7 @@ function wantsOf({ prevKv, filters }: etcdserverpb.WatchCreateRequest): number {
   )
 }
 
-export class WatchStream extends WatchReceiver implements ActiveWatchStream {
+export class WatchStream extends WatchReceiver implements ActiveWatchStream, GuardedStream<StreamWatcher> {
   readonly #call: StreamCall
   readonly #parts: WatchStreamParts
   readonly client: etcdts.ClientIdentity
@@ -104,13 +86,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   /** The watchers that may hold back a progress response, so that a request need not visit all: see `#isHeldBack`. */
   readonly #unstarted = new Set<StreamWatcher>()
   #lagging: StreamWatcher | undefined
-  /** The watchers that wait for `recheck`, and the `authStateOf` that admitted them all, or undefined if there were several. */
-  readonly #unconfirmed = new Set<StreamWatcher>()
-  #admittedAt: number | undefined
-  /** Those of them whose recheck only waits for the token to be verified. */
-  readonly #due: StreamWatcher[] = []
-  /** Set if a batch was held back for their sake. */
-  #isWithholding = false
+  readonly #access: WatchAccess<StreamWatcher>
   #isClosed = false
   /** The response that filled the stream, until the stream drains. */
   #blocked: { readonly eventCount: number; readonly sinceMs: number } | undefined
@@ -123,6 +99,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     this.#call = call
     this.#parts = parts
     this.#catchUps = new CatchUpResponses(parts.responseBudget, call.reader, this.#respond.bind(this))
+    this.#access = new WatchAccess(call, parts, this)
     this.client = parts.activity.identityOf(call)
     parts.activity.watchStreams.add(this)
     parts.metrics.mvcc.watchStreams++
@@ -173,7 +150,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     try {
       work()
     } catch (error) {
-      this.#end(statusOf(error))
+      this.fail(error)
     }
   }
 
@@ -186,8 +163,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     for (const watcher of this.#watchers.values()) this.#parts.watches.remove(watcher)
     this.#watchers.clear()
     this.#catchUps.clear()
-    for (const watcher of this.#unconfirmed) this.#parts.rechecks.delete(watcher)
-    this.#unconfirmed.clear()
+    this.#access.close()
   }
 
   #receive({ requestUnion: request }: etcdserverpb.WatchRequest): void {
@@ -218,7 +194,6 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     watcher.resumeRevision = watcher.start > 0 ? watcher.start : this.#parts.watches.revision
     this.#watchers.set(watcher.id, watcher)
     if (watcher.start > this.#parts.watches.revision) this.#unstarted.add(watcher)
-    this.#awaitRecheck(watcher)
     this.#call.hold(watcher.heldBytes)
     const key = request.key.length === 0 ? FROM_ZERO : request.key
     this.#parts.watches.add(watcher, key, request.rangeEnd)
@@ -228,7 +203,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   /** Returns etcd's cancel reason if the watcher cannot be created. */
   #rejection({ key, rangeEnd, watchId, startRevision }: etcdserverpb.WatchCreateRequest): string | undefined {
     const first = key.length === 0 ? FROM_ZERO : key
-    const denial = this.#denial(first, rangeEnd)
+    const denial = this.#access.denialOfNew({ key: first, rangeEnd })
     if (denial !== undefined) return denial
     if (startRevision < 0n) return new ApiError('compacted').message
     if (rangeEnd.length > 0 && !isOpenEnd(rangeEnd) && Buffer.compare(first, rangeEnd) >= 0)
@@ -236,25 +211,6 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     if (watchId !== 0n && this.#isTaken(watchIdOf(watchId)))
       return 'mvcc: duplicate watch ID provided on the WatchStream'
     return undefined
-  }
-
-  /** Returns the error text if the client lacks permission to watch the range. */
-  #denial(key: Uint8Array, rangeEnd: Uint8Array, isRecheck = false): string | undefined {
-    const { authStore, requesters, audit } = this.#parts
-    try {
-      let requester = requesters.of(this.#call)
-      // Any change outdates a JWT, including one that does not concern its user.
-      if (isRecheck && requester !== undefined) requester = { ...requester, authRevision: authStore.revision }
-      authStore.checkRead(requester, key, rangeEnd)
-      return undefined
-    } catch (error) {
-      const status = statusOf(error)
-      if (status instanceof InternalStatus) throw error
-      const { code, message } = status
-      const request = auditedRequest(etcdserverpb.WatchCreateRequest, { key, rangeEnd })
-      audit?.writeCall(this.#call, { method: 'Watch', request, result: message })
-      return statusText(code, message)
-    }
   }
 
   #isTaken(id: WatchId): boolean {
@@ -272,7 +228,6 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     this.#watchers.delete(watcher.id)
     this.#unstarted.delete(watcher)
     this.#catchUps.discard(watcher)
-    this.#settle(watcher)
     if (this.#lagging === watcher) this.#lagging = undefined
     this.#call.hold(-watcher.heldBytes)
   }
@@ -316,67 +271,32 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     return this.#lagging !== undefined
   }
 
-  // ---- watchers that may have been admitted on stale permissions
+  // ---- callbacks from `WatchAccess`
 
-  #awaitRecheck(watcher: StreamWatcher): void {
-    const state = authStateOf(this.#parts.authStore)
-    this.#admittedAt = this.#unconfirmed.size === 0 || this.#admittedAt === state ? state : undefined
-    this.#unconfirmed.add(watcher)
-    this.#parts.rechecks.add(watcher)
+  watchers(): Iterable<StreamWatcher> {
+    return this.#watchers.values()
   }
 
-  /** No events are sent meanwhile. Checking at once would be wrong, because later entries may restore the permission. */
-  get #isInDoubt(): boolean {
-    return this.#unconfirmed.size > 0 && this.#admittedAt !== authStateOf(this.#parts.authStore)
-  }
-
-  recheck(watcher: StreamWatcher): void {
-    if (!this.#isInDoubt) this.#settle(watcher)
-    else if (this.#due.push(watcher) === 1)
-      this.#recheckDue().catch((error: unknown) => this.#end(statusOf(error)))
-  }
-
-  async #recheckDue(): Promise<void> {
-    await this.#parts.requesters.resolveToken(this.#call)
-    const denials = new Map<StreamWatcher, string>()
-    const due = new Set(this.#due.splice(0))
-    let areOthersPermitted = true
-    for (const watcher of this.#unconfirmed) {
-      const { key, rangeEnd } = watcher.group!.range
-      const denial = this.#denial(key, rangeEnd, true)
-      if (!due.has(watcher)) areOthersPermitted &&= denial === undefined
-      else if (denial === undefined) this.#settle(watcher)
-      else denials.set(watcher, denial)
-    }
-    // Without this, a stream that keeps creating watchers would stay in doubt.
-    if (areOthersPermitted) this.#admittedAt = authStateOf(this.#parts.authStore)
-    this.#deny(denials)
-    this.#release()
-  }
-
-  #deny(denials: ReadonlyMap<StreamWatcher, string>): void {
-    // If no other watcher suffers, end the stream. Clients and proxies then authenticate again, and resume or get the error.
-    const endsStream = denials.size === this.#watchers.size
+  deny(denials: ReadonlyMap<StreamWatcher, string>): void {
+    const areAllDenied = denials.size === this.#watchers.size
     for (const [watcher, cancelReason] of denials) {
       if (this.#isClosed) return
-      if (endsStream)
-        return this.#end({ code: Code.Unavailable, message: `cannot resume a watcher: ${cancelReason}` })
+      if (areAllDenied || endsOtherWatchers(cancelReason, this.#call.metadata)) {
+        this.sendLastProgress()
+        return this.#end(denialStatus(cancelReason))
+      }
       this.#parts.watches.remove(watcher)
       this.#forget(watcher)
       this.#write({ watchId: BigInt(watcher.id), canceled: true, cancelReason })
     }
   }
 
-  #settle(watcher: StreamWatcher): void {
-    this.#unconfirmed.delete(watcher)
-    this.#parts.rechecks.delete(watcher)
-    this.#release()
+  release(): void {
+    this.#retry()
   }
 
-  #release(): void {
-    if (!this.#isWithholding || this.#isInDoubt) return
-    this.#isWithholding = false
-    this.#retry()
+  fail(error: unknown): void {
+    this.#end(statusOf(error))
   }
 
   // ---- progress notifications
@@ -416,11 +336,15 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
     const { watches } = this.#parts
     this.#guard(() => {
       watches.deliverPending()
-      const revision = watches.deliveredRevision
-      if (revision === undefined) return
-      for (const { id, state, resumeRevision, progressNotify } of this.#watchers.values()) {
+      const delivered = watches.deliveredRevision
+      if (delivered === undefined) return
+      // During a doubt, a watcher is behind because its next event is withheld.
+      const isWithholding = this.#access.isInDoubt && this.#catchUps.isEmpty
+      for (const { id, state, next, resumeRevision, progressNotify } of this.#watchers.values()) {
+        const isSynced = state === 'synced'
+        const revision = isSynced ? delivered : next - 1
         // The Go client 3.5.7 resumes at the revision itself, and would get its events twice.
-        if (state !== 'synced' || resumeRevision > revision) continue
+        if (resumeRevision > revision || !(isSynced || isWithholding)) continue
         // A program that has not asked for notifications may expect an event in every response.
         if (progressNotify || resumeRevision < watches.compactedRevision)
           this.#write({ watchId: BigInt(id) }, revision)
@@ -452,7 +376,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
       if (!accepts && batch.chunks === undefined && sharedEvents(events) !== undefined) this.#queued = batch
       this.#written(accepts, parts?.at(-1)!.count ?? count)
     } catch (error) {
-      this.#end(statusOf(error))
+      this.fail(error)
     }
   }
 
@@ -465,10 +389,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   }
 
   override isReadyFor(batch: WatchBatch): boolean {
-    if (this.#isInDoubt) {
-      this.#isWithholding = true
-      return false
-    }
+    if (this.#access.isInDoubt) return false
     const { responseBudget } = this.#parts
     const shared = sharedEvents(batch)
     const bytes = shared === undefined ? batch.bytes.length : responseBudget.unsent.costOf(shared)

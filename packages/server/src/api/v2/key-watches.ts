@@ -1,12 +1,12 @@
 import { ApiError } from '@etcd-ts/api'
 import { type V2Event, type V2Watcher, eventText } from '@etcd-ts/v2store'
-import type { Admitted } from '../../state-machine/auth/rechecks.ts'
+import type { ReviewedWatch } from '../../state-machine/auth/watch-reviews.ts'
 import { writeChunk } from '../http/chunks.ts'
-import type { HttpResponse } from '../http/messages.ts'
+import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { cancelOnHalfClose } from '../http/responses.ts'
 import { rejectsRequests } from '../condition.ts'
-import { setStoreHeaders } from './responses.ts'
-import { KEYS_ROOT, type KeysRequest } from './keys-request.ts'
+import { keyErrorLine, setStoreHeaders } from './responses.ts'
+import { KEYS_ROOT, type KeysRequest, insufficientCredentials } from './keys-request.ts'
 import type { V2Check, V2Parts } from './v2-parts.ts'
 import { V2Reader } from './v2-reader.ts'
 
@@ -17,13 +17,15 @@ import { V2Reader } from './v2-reader.ts'
 const WRITE_STEPS_MAX = 4
 
 /** A client that waits for events of a key, and the response that carries them. */
-interface KeyWatch extends Admitted {
+interface KeyWatch extends ReviewedWatch {
   readonly watcher: V2Watcher
   readonly response: HttpResponse
   readonly reader: V2Reader
   readonly check: V2Check
-  /** Until the recheck, each write is checked. If that fails, the events wait: later entries may restore the permission. */
-  admission: 'unconfirmed' | 'inDoubt' | 'confirmed' | 'denied'
+  /** The `WatchReviews.changes` of its last check. */
+  reviewedAt: number
+  /** It gets events only while it is permitted. */
+  state: 'permitted' | 'inDoubt' | 'ended'
 }
 
 /**
@@ -42,27 +44,31 @@ export class KeyWatches {
   }
 
   /** @throws V2Error if the history no longer includes the requested index */
-  serve(response: HttpResponse, { path, recursive, stream, waitIndex }: KeysRequest, check: V2Check): void {
+  serve(request: HttpRequest, response: HttpResponse, parsed: KeysRequest, check: V2Check): void {
     // The client may have left during its password check, and `close` would never be emitted again.
     if (response.destroyed) return
-    const { cluster, loop, selfHealing, rechecks } = this.#parts
+    const { cluster, loop, selfHealing, watchReviews } = this.#parts
+    const { path, recursive, stream, waitIndex } = parsed
     const watcher = cluster.v2.watch(path, { recursive, stream, sinceIndex: waitIndex })
     const watch: KeyWatch = {
       watcher,
       response,
       reader: new V2Reader(response),
       check,
-      admission: 'unconfirmed',
-      // oxlint-disable-next-line typescript/no-floating-promises -- `#recheck` catches its errors
-      recheck: () => void this.#recheck(watch),
+      // The permissions may have changed during the password check.
+      reviewedAt: -1,
+      state: 'permitted',
+      review: () => this.#schedule(watch),
+      // oxlint-disable-next-line typescript/no-floating-promises -- `#decide` catches its errors
+      decide: () => void this.#decide(watch, stream || !isGoClient(request)),
     }
-    rechecks.add(watch)
+    watchReviews.add(watch)
     const unsubscribe = selfHealing.onChange(
       () => rejectsRequests(selfHealing.condition) && response.destroy(),
     )
     response.on('close', () => {
       unsubscribe()
-      rechecks.delete(watch)
+      watchReviews.delete(watch)
       this.#ready.delete(watch)
       watcher.close()
     })
@@ -73,15 +79,24 @@ export class KeyWatches {
     this.#schedule(watch)
   }
 
-  /** The status has been sent, so a denied watch just ends. Its client gets the error when it watches again. */
-  async #recheck(watch: KeyWatch): Promise<void> {
+  #review(watch: KeyWatch): void {
+    const { watchReviews } = this.#parts
+    if (watch.reviewedAt === watchReviews.changes || watch.state !== 'permitted') return
+    watch.reviewedAt = watchReviews.changes
+    if (passesNow(watch.check)) return
+    watch.state = 'inDoubt'
+    watchReviews.doubt(watch)
+  }
+
+  /** @param sendsError whether a denial is written to the body. The status has been sent */
+  async #decide(watch: KeyWatch, sendsError: boolean): Promise<void> {
     try {
+      watch.reviewedAt = this.#parts.watchReviews.changes
       if (await watch.check()) {
-        if (watch.admission === 'inDoubt') this.#schedule(watch)
-        watch.admission = 'confirmed'
+        watch.state = 'permitted'
+        this.#schedule(watch)
       } else {
-        watch.admission = 'denied'
-        watch.response.end()
+        this.#end(watch, sendsError ? keyErrorLine(insufficientCredentials()) : undefined)
       }
     } catch (error) {
       if (error instanceof ApiError) watch.response.destroy()
@@ -121,10 +136,8 @@ export class KeyWatches {
 
   #write(watch: KeyWatch, lines: Map<V2Event, string>): void {
     const { watcher, response, reader } = watch
-    if (response.writableNeedDrain) return
-    if (watch.admission === 'unconfirmed' && watcher.unread.length > 0 && !passesNow(watch.check))
-      watch.admission = 'inDoubt'
-    if (watch.admission === 'inDoubt' || watch.admission === 'denied') return
+    this.#review(watch)
+    if (response.writableNeedDrain || watch.state !== 'permitted') return
     const resume = (): void => this.#schedule(watch)
     const isDue = (): boolean => watcher.unread.length > 0 && !response.writableNeedDrain
     while (watcher.unread.length > 0) {
@@ -137,16 +150,25 @@ export class KeyWatches {
       response.once('drain', resume)
       return
     }
-    if (watcher.end === undefined) return
-    this.#parts.rechecks.delete(watch)
-    response.end()
+    if (watcher.end !== undefined) this.#end(watch)
   }
+
+  #end(watch: KeyWatch, lastLine?: string): void {
+    watch.state = 'ended'
+    this.#parts.watchReviews.delete(watch)
+    watch.response.end(lastLine)
+  }
+}
+
+/** etcd's Go client takes any body for an event. After an empty one, it repeats the request, and so gets the error. */
+function isGoClient({ headers }: HttpRequest): boolean {
+  return headers['user-agent']?.startsWith('Go-http-client/') === true
 }
 
 function passesNow(check: V2Check): boolean {
   const result = check()
   if (typeof result === 'boolean') return result
-  result.catch(() => undefined) // the recheck verifies the password again
+  result.catch(() => undefined) // `#decide` verifies the password again
   return false
 }
 

@@ -133,3 +133,7 @@ function booleanOf(text: string, problem: string): boolean {
   if (FALSE.includes(text)) return false
   throw requestError(V2Code.invalidField, problem)
 }
+
+export function insufficientCredentials(): V2Error {
+  return requestError(V2Code.unauthorized, 'Insufficient credentials')
+}

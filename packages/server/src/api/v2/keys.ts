@@ -12,7 +12,13 @@ import { FORM_BYTES_MAX, type Form, FormError, isForm, parseForm } from './form.
 import type { V2Gate } from './v2-gate.ts'
 import type { V2Check, V2Guard, V2Parts } from './v2-parts.ts'
 import { KeyWatches } from './key-watches.ts'
-import { KEYS_ROOT, type KeysRequest, parseKeysRequest, requestError } from './keys-request.ts'
+import {
+  KEYS_ROOT,
+  type KeysRequest,
+  insufficientCredentials,
+  parseKeysRequest,
+  requestError,
+} from './keys-request.ts'
 import { writeListing } from './listing.ts'
 import { V2Reader } from './v2-reader.ts'
 import { UniqueTimes } from './wall-time.ts'
@@ -58,8 +64,7 @@ export class Keys {
 
   #ifAllowed(response: HttpResponse, check: V2Check, serve: () => void): void {
     const fail = failing(this.#parts.barrier, response, sendKeyError)
-    const decided = (isAllowed: boolean): void =>
-      isAllowed ? serve() : fail(requestError(V2Code.unauthorized, 'Insufficient credentials'))
+    const decided = (isAllowed: boolean): void => (isAllowed ? serve() : fail(insufficientCredentials()))
     whenResolved(check(), decided, fail)
   }
 
@@ -81,7 +86,7 @@ export class Keys {
         .then(() => this.#ifAllowed(response, check, () => this.#sendNode(response, parsed, check)))
         .catch(fail)
     } else if (parsed.wait) {
-      this.#watches.serve(response, parsed, check)
+      this.#watches.serve(request, response, parsed, check)
     } else {
       this.#sendNode(response, parsed, check)
     }

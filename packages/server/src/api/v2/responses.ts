@@ -43,10 +43,12 @@ const STATUS: Readonly<Record<number, number>> = {
 export function sendKeyError(response: HttpResponse, error: Error): void {
   const shown = error instanceof V2Error ? error : new V2Error(V2Code.raftInternal, error.message, 0)
   response.setHeader('X-Etcd-Index', shown.index)
-  const { code, message, cause, index } = shown
+  sendJson(response, STATUS[shown.code] ?? 400, keyErrorLine(shown))
+}
+
+export function keyErrorLine({ code, message, cause, index }: V2Error): string {
   const about = jsonString(cause.startsWith(KEYS_ROOT) ? cause.slice(KEYS_ROOT.length) : cause)
-  const line = `{"errorCode":${code},"message":${formatJson(message)},"cause":${about},"index":${index}}\n`
-  sendJson(response, STATUS[code] ?? 400, line)
+  return `{"errorCode":${code},"message":${formatJson(message)},"cause":${about},"index":${index}}\n`
 }
 
 /** Calls `onDone` synchronously for a plain value, and later for a promise. The common case then costs no microtask. */

@@ -1,3 +1,4 @@
+import type { AuthStore } from '@etcd-ts/auth'
 import type { Audit } from '../../state-machine/audit/audit.ts'
 import type { V2Route } from '../../state-machine/auth/access-table.ts'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
@@ -6,7 +7,7 @@ import type { RequestTarget } from '../http/target.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import { V2AuthGuard } from './auth/auth-guard.ts'
 import { V2AuthHttp } from './auth/auth-http.ts'
-import { V2AuthStore } from './auth/auth-store.ts'
+import { V2AuthStore, hasV2Users } from './auth/auth-store.ts'
 import type { V2Guard, V2Parts } from './v2-parts.ts'
 import { failing } from './failures.ts'
 import { Keys } from './keys.ts'
@@ -21,6 +22,7 @@ import { V2Quota, type V2QuotaParts } from './v2-quota.ts'
 export interface V2HttpParts extends V2Parts, MembersParts, StatsParts {
   readonly cluster: Cluster
   readonly loop: V2Parts['loop'] & MembersParts['loop'] & StatsParts['loop']
+  readonly authStore: Pick<AuthStore, 'mayBeEnabled'>
   readonly audit?: Audit | undefined
 }
 
@@ -74,16 +76,26 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits' | 'admitsKeys'> = V2Gate>
   handle(request: HttpRequest, given: HttpResponse, target: RequestTarget, route: V2Route): void {
     if (this.#audit?.rejects(request, given) === true) return
     const response = this.#audit?.follow(request, given, target.path) ?? given
-    const { selfHealing, loop, barrier } = this.#parts
-    if (selfHealing.condition.is !== 'joining' || request.method === 'GET' || request.method === 'HEAD') {
+    const { loop, barrier } = this.#parts
+    if (!this.#catchesUpFirst(request, route)) {
       this.#admit(request, response, target, route)
       return
     }
-    // Apply does not check v2 writes, which wait for a leader. A member that has been down must not check them before that.
     loop
       .catchUp()
       .then(() => this.#admit(request, response, target, route))
       .catch(failing(barrier, response, route.path === V2_KEYS ? sendKeyError : undefined))
+  }
+
+  /** Apply does not check v2 writes, which need a leader in any case. A member that is behind must not check them either. */
+  #catchesUpFirst({ method }: HttpRequest, route: V2Route): boolean {
+    if (method === 'GET' || method === 'HEAD') return false
+    const { selfHealing, cluster, authStore } = this.#parts
+    return (
+      selfHealing.condition.is === 'joining' ||
+      hasV2Users(cluster.v2) ||
+      (route.write === 'root' && authStore.mayBeEnabled)
+    )
   }
 
   #admit(request: HttpRequest, response: HttpResponse, target: RequestTarget, route: V2Route): void {

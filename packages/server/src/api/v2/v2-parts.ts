@@ -1,7 +1,7 @@
 import type { ResponseBudget } from '@etcd-ts/grpc'
 import type { Barrier, Clock, Scheduler } from '@etcd-ts/platform'
 import type { Activity } from '../activity/activity.ts'
-import type { Rechecks } from '../../state-machine/auth/rechecks.ts'
+import type { WatchReviews } from '../../state-machine/auth/watch-reviews.ts'
 import type { HttpRequest } from '../http/messages.ts'
 import type { LimitLog } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
@@ -14,7 +14,7 @@ export interface V2Parts {
   readonly cluster: Pick<Cluster, 'id' | 'v2'>
   readonly loop: Pick<RaftLoop, 'committedIndex' | 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'v2'>
-  readonly rechecks: Rechecks
+  readonly watchReviews: WatchReviews
   readonly selfHealing: Pick<SelfHealingState, 'condition' | 'onChange'>
   readonly activity: Pick<Activity, 'countV2'>
   readonly responseBudget: ResponseBudget

@@ -1,14 +1,8 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import {
-  Code,
-  type Metadata,
-  type ResponseBudget,
-  type Status,
-  type StreamCall,
-  writeChunked,
-} from '@etcd-ts/grpc'
+import { type Metadata, type ResponseBudget, type Status, type StreamCall, writeChunked } from '@etcd-ts/grpc'
 import { BATCH_HEAD_BYTES } from '@etcd-ts/mvcc'
 import { endLoan } from '@etcd-ts/platform'
+import { denialStatus, endsOtherWatchers, isPermissionDenial } from '../../api/rpc/watch-denial.ts'
 import { metadataOf, statusOfError } from '../forward.ts'
 import type { Batch } from './batch.ts'
 import { type FeedRegistry, NO_WATCHER } from './feed.ts'
@@ -153,10 +147,13 @@ export class ClientStream implements Receiver {
 
   #cancel(watchId: bigint): void {
     const subscriber = this.#subscribers.get(watchId)
-    if (subscriber === undefined) return
-    this.#subscribers.delete(watchId)
+    if (subscriber !== undefined) this.#remove(subscriber, { watchId })
+  }
+
+  #remove(subscriber: Subscriber, cancellation: { watchId: bigint; cancelReason?: string }): void {
+    this.#subscribers.delete(cancellation.watchId)
     this.#release(subscriber)
-    this.#write({ header: this.#header, watchId, canceled: true })
+    this.#write({ ...cancellation, header: this.#header, canceled: true })
     this.#stopWaitingFor(subscriber)
   }
 
@@ -221,9 +218,26 @@ export class ClientStream implements Receiver {
       subscriber.begin(header.revision)
       this.#handleRequests()
     } else if (response.canceled) {
-      // Typically the token has expired. Clients reconnect after this status, and authenticate again.
-      this.end({ code: Code.Unavailable, message: `cannot resume a watcher: ${response.cancelReason}` })
+      this.onDenied(subscriber, response.cancelReason)
     }
+  }
+
+  onDenied(subscriber: Subscriber, cancelReason: string): void {
+    const { id: watchId } = subscriber
+    // The client has not been told of its creation. It is checked again after that.
+    if (watchId === undefined) return this.#hold(subscriber)
+    const others = this.#subscribers.size - this.#canceled.size - 1
+    if (others === 0 || endsOtherWatchers(cancelReason, this.metadata)) {
+      if (isPermissionDenial(cancelReason)) this.#notifyOthersThan(subscriber)
+      return this.end(denialStatus(cancelReason))
+    }
+    this.#remove(subscriber, { watchId, cancelReason })
+  }
+
+  /** A watcher of a quiet key would otherwise resume at its last event, which may have been compacted. */
+  #notifyOthersThan(denied: Subscriber): void {
+    for (const other of this.#subscribers.values())
+      if (other !== denied && other.revision > other.reported) this.#notify(other, other.revision)
   }
 
   onEvents(subscriber: Subscriber, batch: Batch): void {

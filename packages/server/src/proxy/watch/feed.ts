@@ -5,10 +5,14 @@ import {
   GrpcError,
   InternalStatus,
   type Metadata,
+  MetadataList,
   type Status,
   type TransportStream,
 } from '@etcd-ts/grpc'
 import type { Barrier, Clock, Task, Timer } from '@etcd-ts/platform'
+import { SHARING_METADATA } from '../../api/rpc/watch-access.ts'
+import { denialIn } from '../../api/rpc/watch-denial.ts'
+import { tokenOf } from '../../state-machine/auth/requesters.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import type { Rewriting } from '../namespace.ts'
 import { Batch, splitEvents } from './batch.ts'
@@ -28,19 +32,18 @@ export interface FeedParts {
 }
 
 export interface FeedRegistry {
-  /** By topic, the feed into which the others merge. It has caught up with its member. */
+  /** By credentials and topic, the feed into which the others merge. It has caught up with its member. */
   readonly shared: Map<string, Feed>
   readonly inboxes: Inboxes
   /** Gives a detached subscriber a new feed. */
   attach(subscriber: Subscriber): void
 }
 
-const { WatchRequest, ResponseHeader, WatchService, KVService, TxnRequest } = etcdserverpb
+const { WatchRequest, ResponseHeader, WatchService } = etcdserverpb
 
 /** The id in responses that belong to no watcher. */
 export const NO_WATCHER = -1n
 const PROGRESS_REQUEST = { case: 'progressRequest', value: {} } as const
-const DENIALS: readonly number[] = [Code.PermissionDenied, Code.Unauthenticated, Code.InvalidArgument]
 const RETRY_FIRST_MS = 50
 const RETRY_MAX_MS = 1000
 /** A member is replaced if it takes longer to create a watcher, or to reach a revision that another one has reported. */
@@ -58,9 +61,9 @@ const AVOID_STALLED_MS = 60_000
  * One watcher at a member, and the subscribers that it serves.
  *
  * A feed begins with subscribers that have the same topic, start revision and credentials, so the member checks the
- * permission of every subscriber, exactly as if it had connected directly. Once the feed has reached the topic's
- * shared feed, it hands its subscribers over and closes. If its stream breaks, its subscribers begin again in new
- * feeds, each with its own credentials.
+ * permission of every subscriber, exactly as if it had connected directly. Once the feed has reached the shared feed of its
+ * topic and credentials, it hands its subscribers over and closes. All subscribers of a feed therefore lose their permission together, and
+ * the member tells them. If its stream breaks, they begin again in new feeds, each with its own token.
  *
  * Each feed has its own stream, because a member ignores a progress request while any watcher of the stream is behind.
  */
@@ -70,7 +73,9 @@ export class Feed implements Source {
   readonly #registry: FeedRegistry
   readonly #topic: string
   readonly #request: etcdserverpb.WatchCreateRequest
-  readonly #metadata: Metadata
+  readonly #metadata: MetadataList
+  /** Its key among the shared feeds. It has the token, unless the member has said which tokens are equivalent. */
+  #sharingKey = ''
   /** The first revision that a subscriber needs; 0 for the next one. */
   readonly #start: number
   readonly #subscribers = new Set<Subscriber>()
@@ -86,7 +91,6 @@ export class Feed implements Source {
   #fragments: Uint8Array[] = []
   /** Set for the releases of etcd that respond to a progress request ahead of pending events. */
   #isProgressEarly = false
-  #permission: 'unconfirmed' | 'asked' | 'confirmed' = 'unconfirmed'
   #stall: { readonly timer: Timer; readonly untilRevision: number } | undefined
 
   constructor(parts: FeedParts, registry: FeedRegistry, { topic, request, receiver, next }: Subscriber) {
@@ -94,7 +98,10 @@ export class Feed implements Source {
     this.#registry = registry
     this.#topic = topic
     this.#request = request
-    this.#metadata = receiver.metadata
+    this.#metadata = MetadataList.from({
+      ...Object.fromEntries(receiver.metadata.entries()),
+      [SHARING_METADATA]: 'true',
+    })
     this.#start = next
     this.#progress = new ProgressRequests(parts.clock, () => this.#send(PROGRESS_REQUEST))
   }
@@ -133,48 +140,17 @@ export class Feed implements Source {
   /** Merges into the shared feed unless that is ahead, or becomes the shared feed if there is none. */
   #share(): void {
     const { revision } = this
-    const shared = this.#registry.shared.get(this.#topic)
+    const shared = this.#registry.shared.get(this.#sharingKey)
     if (shared === this || this.isClosed) return
     // Until it has made progress, the member may yet report that the start revision has been compacted.
     if (revision < Math.min(this.#start, this.#createdAt!) && !this.#isProgressEarly) return
     if (shared !== undefined && shared.revision < Math.max(this.#start, revision + 1)) {
-      if (this.#permission === 'confirmed') {
-        this.#moveAll((subscriber) => shared.add(subscriber))
-      } else if (this.#permission === 'unconfirmed') {
-        this.#confirmPermission().catch(this.#fail)
-      }
+      this.#moveAll((subscriber) => shared.add(subscriber))
       shared.#expect(revision)
     } else if (this.#watchId !== undefined && revision >= this.#createdAt!) {
-      if (shared === undefined) this.#registry.shared.set(this.#topic, this)
+      if (shared === undefined) this.#registry.shared.set(this.#sharingKey, this)
       else this.#expect(shared.revision)
     }
-  }
-
-  /**
-   * The member may have admitted the watcher on stale permissions, and cannot take that back once the subscribers have left
-   * for another feed. A range in the branch of a linearizable txn that does not run is checked, but not read.
-   */
-  async #confirmPermission(): Promise<void> {
-    const { members, rewriting } = this.#parts
-    this.#permission = 'asked'
-    const create = WatchRequest.encode({ requestUnion: { case: 'createRequest', value: this.#request } })
-    const { key, rangeEnd } = WatchRequest.decode(rewriting.request(create)).requestUnion!
-      .value as etcdserverpb.WatchCreateRequest
-    const range = { key: key.length > 0 ? key : Uint8Array.of(0), rangeEnd }
-    const txn = TxnRequest.encode({ failure: [{ request: { case: 'requestRange', value: range } }] })
-    try {
-      await members.unary(KVService.Txn.path, txn, {
-        deadlineMs: STALL_MS,
-        metadata: this.#metadata,
-        signal: this.#closed.signal,
-      })
-    } catch (error) {
-      // A feed that is denied stays on its own, and its member decides whether it goes on.
-      if (!(error instanceof GrpcError && DENIALS.includes(error.code))) this.#permission = 'unconfirmed'
-      return
-    }
-    this.#permission = 'confirmed'
-    if (this.#stream !== undefined) this.#share()
   }
 
   /** Leaves a partitioned or frozen member, which shows by not reaching a revision that another feed has. */
@@ -219,7 +195,10 @@ export class Feed implements Source {
     for (let retryMs = RETRY_FIRST_MS; !this.isClosed; retryMs = Math.min(2 * retryMs, RETRY_MAX_MS)) {
       const status = await this.#serve()
       const wasCreated = this.#createdAt !== undefined
-      if (status !== undefined && !isConnectionLoss(status)) {
+      const denial = status && denialIn(status.message)
+      if (denial !== undefined) {
+        for (const subscriber of this.#subscribers) subscriber.receiver.onDenied(subscriber, denial)
+      } else if (status !== undefined && !isConnectionLoss(status)) {
         // A member rejects a new stream at once without a leader, but ends an open one only after waiting for one.
         const mayWait =
           !wasCreated &&
@@ -254,6 +233,7 @@ export class Feed implements Source {
         pause: (paused) => this.#stream?.pause(paused),
       })
       const listener = {
+        onHeaders: (headers: Metadata) => this.#identify(headers),
         onMessage: (bytes: Uint8Array) => inbox.add(bytes),
         onEnd: (status: Status | undefined) => inbox.end(() => onEnd(status)),
         onDrain: () => undefined,
@@ -268,6 +248,12 @@ export class Feed implements Source {
     })
   }
 
+  #identify(headers: Metadata): void {
+    const user = headers.get(SHARING_METADATA)
+    const credentials = user === undefined ? { token: tokenOf({ metadata: this.#metadata }) } : { user }
+    this.#sharingKey = `${JSON.stringify(credentials)} ${this.#topic}`
+  }
+
   #begin(stream: TransportStream): void {
     this.#stream = stream
     this.#isProgressEarly = false
@@ -280,7 +266,7 @@ export class Feed implements Source {
   /** Stops using the stream. */
   #withdraw(): void {
     const { shared } = this.#registry
-    if (shared.get(this.#topic) === this) shared.delete(this.#topic)
+    if (shared.get(this.#sharingKey) === this) shared.delete(this.#sharingKey)
     this.#stream = undefined
     this.#watchId = undefined
     this.#progress.stop()
@@ -405,7 +391,7 @@ export class Feed implements Source {
   /** On a quiet range, only progress requests show that a feed has caught up and can merge. */
   #planProgress(): void {
     if (this.#stream === undefined) return
-    const isSettled = this.#registry.shared.get(this.#topic) === this && this.#stall === undefined
+    const isSettled = this.#registry.shared.get(this.#sharingKey) === this && this.#stall === undefined
     this.#progress.plan(this.#isProgressEarly ? 'never' : isSettled ? 'idle' : 'soon')
   }
 }

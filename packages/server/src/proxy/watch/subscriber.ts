@@ -20,6 +20,8 @@ export interface Receiver {
   onProgress(subscriber: Subscriber, header: ResponseHeader): void
   /** The member has cancelled the watcher, normally because of a compaction. */
   onCanceled(subscriber: Subscriber, response: WatchResponse): void
+  /** The subscriber has lost its permission, or cannot resume with its token. */
+  onDenied(subscriber: Subscriber, reason: string): void
   end(status: Status): void
 }
 

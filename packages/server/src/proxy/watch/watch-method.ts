@@ -6,7 +6,7 @@ import { Feeds } from './feeds.ts'
 
 /**
  * The proxy's Watch method. Each watcher of a client is a `Subscriber` of a `Feed`, which is one watcher at a member.
- * Feeds of the same topic merge, and subscribers outlive them, so a client does not notice the loss of a member.
+ * Feeds of the same topic and user merge, and subscribers outlive them, so a client does not notice the loss of a member.
  */
 export function watchMethod(parts: FeedParts, responseBudget: ResponseBudget): Method {
   const feeds = new Feeds({ ...parts, clock: guardedClock(parts.clock, parts.barrier) })

@@ -42,7 +42,7 @@ import { LEASE_GRANT_COST, type Quota, putCost, topLevelCost, txnCost } from '..
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { SlowApplies } from './slow-applies.ts'
 import { readsAtRevision, skipRanges } from '../../common/compat/txn-revisions.ts'
-import { V2Applier, alignV2Index } from './v2-applier.ts'
+import { V2Applier, alignV2Index, changesV2Auth } from './v2-applier.ts'
 
 /** The state machine, the pending proposals, and the components that are notified of certain entries. */
 export interface ApplierParts extends MembershipApplierParts, AuthApplierParts, LeaseApplierParts {
@@ -203,6 +203,7 @@ export class Applier implements EntryApplier {
     if (proposal.kind === 'v2') {
       this.#operation = { version: 'v2', name: proposal.request.Method }
       this.#outcome = this.#v2.apply(this.#pendingIdOf(proposal.request.ID, data), proposal.request, isNew)
+      if (changesV2Auth(proposal.request)) this.#parts.watchReviews.permissionsChanged()
       return undefined
     }
     const { request } = proposal

@@ -1,11 +1,13 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, type Passwords, type Requester, checkPermission } from '@etcd-ts/auth'
 import type { Authentication, Tokens } from '../auth/tokens.ts'
+import type { WatchReviews } from '../auth/watch-reviews.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 
 export interface AuthApplierParts {
   readonly authStore: AuthStore
   readonly tokens: Tokens
+  readonly watchReviews: Pick<WatchReviews, 'permissionsChanged'>
   readonly passwords: Pick<Passwords, 'hashNow'>
   readonly cluster: Pick<Cluster, 'rules'>
 }
@@ -36,6 +38,7 @@ export class AuthApplier {
     if (change === undefined) return false
     this.#parts.authStore.checkRoot(requester)
     change()
+    this.#parts.watchReviews.permissionsChanged()
     return true
   }
 

@@ -21,6 +21,8 @@ export interface V2ApplierOptions {
 
 const ATTRIBUTES_PATH = /^\/0\/members\/([0-9a-fA-F]{1,16})\/attributes$/
 const VERSION_PATH = '/0/version'
+/** The directory of the v2 API's users and roles. */
+export const V2_AUTH_ROOT = '/2'
 
 /**
  * Applies v2 requests, including those with which members publish their attributes and the cluster version.
@@ -116,6 +118,10 @@ export function alignV2Index(
   if (!holdsV2Data(cluster.v2)) cluster.v2.skipTo(2 * entryIndex)
   // Older releases of etcd find an event by its distance from the oldest one, so they must not inherit a history with gaps.
   if (isDowngrade) cluster.v2.clearHistory()
+}
+
+export function changesV2Auth({ Method: method, Path: path }: etcdserverpb.Request): boolean {
+  return method !== 'QGET' && path.startsWith(V2_AUTH_ROOT)
 }
 
 function attributesIn(value: string): MemberAttributes {

@@ -29,9 +29,8 @@ const HEADER_TAG = [0xa2, 0x06] as const
  * with a stable sort, and must replay to the same state. Instead, such a grant follows a revocation of its range, which leaves
  * nothing to replace. The revocation has no effect if the role does not have the range.
  *
- * That moves the permission behind the others with its start key, where no later grant replaces it. So a grant that narrows
- * such a READWRITE follows a revocation too, whatever the members run. READ and WRITE stay side by side, as in etcd, because
- * scripts grant the two in turn.
+ * That moves the permission behind the others with its start key, where no later grant replaces it. So a grant that takes
+ * access away from such a permission follows a revocation too, whatever the members run.
  */
 export class Grants implements ProposalReviewer {
   readonly #parts: GrantsParts
@@ -55,7 +54,7 @@ export class Grants implements ProposalReviewer {
     const isSameRange = (other: authpb.Permission): boolean => Buffer.compare(other.rangeEnd, rangeEnd) === 0
     const earlier = tied.filter(isSameRange)
     const survivesGrant = earlier.some((other) => other !== tied[0])
-    if (survivesGrant && permType !== READWRITE && earlier.some((other) => other.permType === READWRITE))
+    if (survivesGrant && permType !== READWRITE && earlier.some((other) => other.permType !== permType))
       return true
     const isTied = tied.length > 1 && earlier.length > 0
     const isMixed = cluster

@@ -64,7 +64,7 @@ export class Requesters {
 }
 
 /** gRPC clients send a bare token, and HTTP clients `Bearer TOKEN`. As in etcd, the prefix is optional. */
-export function tokenOf({ metadata }: Credentials): string | undefined {
+export function tokenOf({ metadata }: Pick<CallContext, 'metadata'>): string | undefined {
   const token = metadata.get('token') ?? metadata.get('authorization')
   return token?.startsWith('Bearer ') === true ? token.slice('Bearer '.length) : token
 }

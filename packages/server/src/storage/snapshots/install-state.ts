@@ -7,6 +7,7 @@ import { parseSnapshot } from '@etcd-ts/v2store'
 import type { Alarms } from '../../state-machine/apply/alarms.ts'
 import type { Applier } from '../../state-machine/apply/applier.ts'
 import type { Tokens } from '../../state-machine/auth/tokens.ts'
+import type { WatchReviews } from '../../state-machine/auth/watch-reviews.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { VersionGate } from '../../consensus/membership/cluster-version.ts'
 import type { AlarmOrigins } from '../../state-machine/quota/alarm-origins.ts'
@@ -20,6 +21,7 @@ export interface StateParts {
   readonly lessor: Lessor
   readonly authStore: AuthStore
   readonly tokens: Tokens
+  readonly watchReviews: WatchReviews
   readonly alarms: Alarms
   readonly alarmOrigins: AlarmOrigins
   readonly applier: Applier
@@ -71,7 +73,7 @@ export function installDatabase(
 
 /** @param swapped called synchronously with the swap */
 async function replaceRows(
-  { store, lessor, authStore, tokens, alarms, alarmOrigins, applier, watches }: StateParts,
+  { store, lessor, authStore, tokens, watchReviews, alarms, alarmOrigins, applier, watches }: StateParts,
   path: string,
   swapped: () => void,
 ): Promise<void> {
@@ -81,6 +83,7 @@ async function replaceRows(
     lessor.replace(leases)
     authStore.reload()
     tokens.usersReplaced()
+    watchReviews.permissionsChanged()
     swapped()
     alarmOrigins.skippedTo(applier.consistentIndex)
     watches.storeReplaced()

@@ -1,6 +1,7 @@
 import type { etcdserverpb } from '@etcd-ts/api'
 import { Passwords, ROOT } from '@etcd-ts/auth'
-import { V2Code, V2Error, compareUtf8 } from '@etcd-ts/v2store'
+import { V2Code, V2Error, type V2Store, compareUtf8 } from '@etcd-ts/v2store'
+import { V2_AUTH_ROOT } from '../../../state-machine/apply/v2-applier.ts'
 import type { V2Parts } from '../v2-parts.ts'
 import { V2AuthError } from './auth-error.ts'
 import { parseFields } from './auth-json.ts'
@@ -16,10 +17,9 @@ import {
 } from './role.ts'
 import { type User, type UserRequest, changeRoles, parseUser, storedUserJson, withRootRole } from './user.ts'
 
-const AUTH_ROOT = '/2'
-const ENABLED = `${AUTH_ROOT}/enabled`
-const USERS = `${AUTH_ROOT}/users/`
-const ROLES = `${AUTH_ROOT}/roles/`
+const ENABLED = `${V2_AUTH_ROOT}/enabled`
+const USERS = `${V2_AUTH_ROOT}/users/`
+const ROLES = `${V2_AUTH_ROOT}/roles/`
 /** Limit on attempts of a read-modify-write that keeps losing to concurrent changes. */
 const ATTEMPTS_MAX = 16
 
@@ -206,7 +206,7 @@ export class V2AuthStore {
   async #createDirectories(): Promise<void> {
     if (this.#hasDirectories) return
     const mayExist = { [V2Code.nodeExists]: undefined }
-    for (const Path of [AUTH_ROOT, USERS, ROLES])
+    for (const Path of [V2_AUTH_ROOT, USERS, ROLES])
       await this.#propose({ Method: 'PUT', Path, Dir: true, PrevExist: false }, mayExist)
     await this.#propose({ Method: 'PUT', Path: ENABLED, Val: 'false', PrevExist: false }, mayExist)
     this.#hasDirectories = true
@@ -237,6 +237,11 @@ export class V2AuthStore {
       }
     }
   }
+}
+
+/** Without users, v2 authentication cannot be enabled. */
+export function hasV2Users(store: V2Store): boolean {
+  return store.hasEntries(USERS)
 }
 
 function rejectRoot(name: string): void {

@@ -15,7 +15,7 @@ import type { V2Store } from '@etcd-ts/v2store'
 import { V2Applier } from '../../../state-machine/apply/v2-applier.ts'
 import { clientHttpHandler } from '../../../member/frontend/client-http.ts'
 import { silentLimitLog } from '../../../common/log/testing/silent-limit-log.ts'
-import { Rechecks } from '../../../state-machine/auth/rechecks.ts'
+import { WatchReviews } from '../../../state-machine/auth/watch-reviews.ts'
 import { Cluster } from '../../../consensus/membership/cluster.ts'
 import { createMetrics } from '../../../common/metrics/index.ts'
 import { Proposals, type Waiter } from '../../../consensus/raft/proposals.ts'
@@ -93,9 +93,10 @@ export class V2World {
       config: { name: 'm1' },
       cluster,
       loop: this.#loop(),
-      rechecks: new Rechecks({ loop: this.#loop(), clock, barrier }),
+      watchReviews: new WatchReviews({ loop: this.#loop(), clock, scheduler: this.scheduler, barrier }),
       proposer: { v2: (request) => this.#propose(request) },
       reconfiguration,
+      authStore: { mayBeEnabled: false },
       activity: { countV2: () => undefined },
       selfHealing: { condition: { is: 'serving' }, onChange: () => () => undefined },
       barrier,

@@ -1,15 +1,15 @@
 import { AuthStore, Passwords } from '@etcd-ts/auth'
 import type { Backend } from '@etcd-ts/backend'
 import type { Lessor } from '@etcd-ts/lease'
-import type { Clock } from '@etcd-ts/platform'
+import { type Clock, Scheduler } from '@etcd-ts/platform'
 import { SeededRandom, SimBackendFile, SimClock, SimDisk } from '@etcd-ts/testkit'
 import { type Rules, rulesAt } from '../../../common/compat/rules.ts'
 import { silentLogger } from '../../../common/log/index.ts'
 import { failingBarrier } from '../../../common/log/testing/failing-barrier.ts'
 import { Access } from '../access.ts'
-import { Rechecks } from '../rechecks.ts'
 import { Requesters } from '../requesters.ts'
 import { SimpleTokens } from '../simple-tokens.ts'
+import { WatchReviews } from '../watch-reviews.ts'
 
 export interface AuthWorld {
   readonly backend?: Backend
@@ -42,7 +42,7 @@ export function authParts({
   return {
     authStore,
     tokens,
-    rechecks: new Rechecks({ loop, clock, barrier: failingBarrier }),
+    watchReviews: new WatchReviews({ loop, clock, scheduler: new Scheduler(clock), barrier: failingBarrier }),
     passwords: new Passwords(4),
     access: new Access({ authStore, lessor, cluster }),
     requesters: new Requesters({ authStore, tokens, config: { clientTls: { clientCertAuth: false } } }),

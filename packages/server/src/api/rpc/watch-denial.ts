@@ -1,0 +1,34 @@
+/** How a member or the gRPC proxy tells a client that an established watcher has lost its permission. */
+import { errorTable } from '@etcd-ts/api'
+import { Code, type Metadata, type Status } from '@etcd-ts/grpc'
+import { isAtLeast } from '../../common/compat/version.ts'
+
+const PREFIX = 'cannot resume a watcher: '
+
+/**
+ * After this status, clients authenticate again and recreate their watchers. Those that are permitted resume, and the
+ * others get etcd's error.
+ *
+ * @param reason the cancel reason with which etcd would reject the watcher
+ */
+export function denialStatus(reason: string): Status {
+  return { code: Code.Unavailable, message: PREFIX + reason }
+}
+
+/** The reason in the message of a `denialStatus`. Undefined for any other. */
+export function denialIn(message: string): string | undefined {
+  return message.startsWith(PREFIX) ? message.slice(PREFIX.length) : undefined
+}
+
+/**
+ * Whether a denial ends a stream that has other watchers, instead of cancelling one of them. Rejected credentials concern them all.
+ * etcd's Go client discards the reason of a cancellation, and since 3.5 renews its token to resume the others.
+ */
+export function endsOtherWatchers(reason: string, metadata: Metadata): boolean {
+  return !isPermissionDenial(reason) || isAtLeast(`${metadata.get('client-api-version')}.0`, 5)
+}
+
+/** Whether the credentials are valid, so that other watchers may be permitted. */
+export function isPermissionDenial(reason: string): boolean {
+  return reason.endsWith(errorTable.permissionDenied.text)
+}
