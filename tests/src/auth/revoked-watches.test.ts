@@ -189,7 +189,7 @@ void test('a denied watcher is cancelled, and the others of its stream go on', a
   }
 })
 
-const goCtl = findEtcd('3.7')?.ctl
+const goCtl = findEtcd('3.7')?.etcdctl
 for (const [title, command] of [
   ['our etcdctl', ourCtlCommand()],
   ["etcd's Go client", goCtl && [goCtl]],
@@ -207,7 +207,10 @@ for (const [title, command] of [
         const flags = [`--endpoints=${route === 'proxy' ? proxy : member.endpoint}`, '--user=app:app']
         const child = spawn(program!, [...words, ...flags, 'watch', '-i'], { env: cleanEnvironment() })
         const closed = once(child, 'close')
-        freeAfter(t, () => (child.kill(), closed))
+        freeAfter(t, async () => {
+          child.kill()
+          await closed
+        })
         const log = new OutputLog()
         log.follow(child.stdout)
         log.follow(child.stderr)

@@ -224,7 +224,7 @@ void test('the tokens of one user share a watcher, and a member checks each of t
   while (revisions.length < 16) revisions.push(await put(root, 'key', 'x'.repeat(1024 * 1024)))
   await assertEvents([bob[1]!], 1, revisions)
   bob[0]!.call.pause(false)
-  await assertEvents(bob, 1, revisions)
+  await assertEvents([bob[0]!], 1, revisions)
   for (const stream of alice) {
     await eventually('the end of the stream', SOON_MS, () => stream.end !== undefined)
     assert.match(stream.end!, /^14 cannot resume a watcher: .*(permission denied|invalid auth token)/)

@@ -1,7 +1,7 @@
 /** How a member or the gRPC proxy tells a client that an established watcher has lost its permission. */
 import { errorTable } from '@etcd-ts/api'
 import { Code, type Metadata, type Status } from '@etcd-ts/grpc'
-import { isAtLeast } from '../../common/compat/version.ts'
+import { isRenewingGoClient } from '../../common/compat/watch-resumption.ts'
 
 const PREFIX = 'cannot resume a watcher: '
 
@@ -22,10 +22,10 @@ export function denialIn(message: string): string | undefined {
 
 /**
  * Whether a denial ends a stream that has other watchers, instead of cancelling one of them. Rejected credentials concern them all.
- * etcd's Go client discards the reason of a cancellation, and since 3.5 renews its token to resume the others.
+ * etcd's Go client discards the reason of a cancellation, so it learns of the denial only by resuming.
  */
 export function endsOtherWatchers(reason: string, metadata: Metadata): boolean {
-  return !isPermissionDenial(reason) || isAtLeast(`${metadata.get('client-api-version')}.0`, 5)
+  return !isPermissionDenial(reason) || isRenewingGoClient(metadata)
 }
 
 /** Whether the credentials are valid, so that other watchers may be permitted. */

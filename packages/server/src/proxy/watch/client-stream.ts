@@ -45,6 +45,8 @@ export class ClientStream implements Receiver {
   /** The number of subscribers that the current progress request waits for. */
   #progressPending = 0
   #isProgressRequestedAgain = false
+  /** The status that ends the stream after the current progress request. */
+  #denial: Status | undefined
   #isFull = false
 
   constructor(call: StreamCall, feeds: FeedRegistry, responseBudget: ResponseBudget) {
@@ -150,10 +152,11 @@ export class ClientStream implements Receiver {
     if (subscriber !== undefined) this.#remove(subscriber, { watchId })
   }
 
-  #remove(subscriber: Subscriber, cancellation: { watchId: bigint; cancelReason?: string }): void {
-    this.#subscribers.delete(cancellation.watchId)
+  /** @param cancellation omitted if the client is not told */
+  #remove(subscriber: Subscriber, cancellation?: etcdserverpb.WatchResponseInit): void {
+    this.#subscribers.delete(subscriber.id!)
     this.#release(subscriber)
-    this.#write({ ...cancellation, header: this.#header, canceled: true })
+    if (cancellation !== undefined) this.#write({ ...cancellation, header: this.#header, canceled: true })
     this.#stopWaitingFor(subscriber)
   }
 
@@ -178,6 +181,7 @@ export class ClientStream implements Receiver {
     if (!subscriber.wantsProgress) return
     subscriber.wantsProgress = false
     if (--this.#progressPending > 0) return
+    if (this.#denial !== undefined) return this.#endAfterProgress(this.#denial)
     this.#respondToProgress()
     if (this.#isProgressRequestedAgain) this.#requestProgress()
   }
@@ -226,18 +230,21 @@ export class ClientStream implements Receiver {
     const { id: watchId } = subscriber
     // The client has not been told of its creation. It is checked again after that.
     if (watchId === undefined) return this.#hold(subscriber)
-    const others = this.#subscribers.size - this.#canceled.size - 1
-    if (others === 0 || endsOtherWatchers(cancelReason, this.metadata)) {
-      if (isPermissionDenial(cancelReason)) this.#notifyOthersThan(subscriber)
-      return this.end(denialStatus(cancelReason))
-    }
-    this.#remove(subscriber, { watchId, cancelReason })
+    const isLast = this.#subscribers.size - this.#canceled.size === 1
+    if (isLast || !isPermissionDenial(cancelReason)) return this.end(denialStatus(cancelReason))
+    if (!endsOtherWatchers(cancelReason, this.metadata))
+      return this.#remove(subscriber, { watchId, cancelReason })
+    // The other watchers will resume. One of a quiet key would do that at its last event, which may have been compacted.
+    this.#denial = denialStatus(cancelReason)
+    this.#remove(subscriber)
+    this.#requestProgress()
+    if (this.#progressPending === 0) this.end(this.#denial)
   }
 
-  /** A watcher of a quiet key would otherwise resume at its last event, which may have been compacted. */
-  #notifyOthersThan(denied: Subscriber): void {
-    for (const other of this.#subscribers.values())
-      if (other !== denied && other.revision > other.reported) this.#notify(other, other.revision)
+  #endAfterProgress(status: Status): void {
+    for (const subscriber of this.#subscribers.values())
+      if (subscriber.revision > subscriber.reported) this.#notify(subscriber, subscriber.revision)
+    this.end(status)
   }
 
   onEvents(subscriber: Subscriber, batch: Batch): void {
