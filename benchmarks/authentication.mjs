@@ -9,7 +9,7 @@ const USER = { name: 'bench', password: 'bench' }
 const ROLES = 4
 const RANGES_PER_ROLE = 4
 
-/** Creates the user, and sets `server.headers` to its token. */
+/** Creates the user, and sets `server.headers` to its token. @returns the token */
 export async function authenticateTo(server) {
   const client = server.client()
   const call = async (method, request) =>
@@ -39,4 +39,5 @@ export async function authenticateTo(server) {
   await client.unary(path, put, { metadata: MetadataList.from({ token }) })
   client.close()
   server.headers = ['-H', `token: ${token}`]
+  return token
 }
