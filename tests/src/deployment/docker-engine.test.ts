@@ -70,7 +70,7 @@ void suite('on a Docker engine', options, () => {
     {
       name: 'flags',
       command:
-        'docker run -p 2379:2379 etcd-ts etcd --listen-client-urls=http://0.0.0.0:2379 --advertise-client-urls=http://127.0.0.1:2379',
+        'docker run -p 127.0.0.1:2379:2379 etcd-ts etcd --listen-client-urls=http://0.0.0.0:2379 --advertise-client-urls=http://127.0.0.1:2379',
     },
   ])
     void test(`${name} override the image's defaults`, async () => {
