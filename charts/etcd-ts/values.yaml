@@ -27,6 +27,7 @@ tls:
 auth:
   secretName: ''
   secretKey: password # of root
+  allowAnonymous: false # true permits an installation with neither secretName nor client certificates
 
 monitoring:
   serviceMonitor: false
@@ -43,7 +44,7 @@ restore:
   replaceCluster: '' # the ID of the cluster whose data is set aside
 
 networkPolicy:
-  enabled: false
+  enabled: true
   clients: [] # who may use port 2379; default: the pods of this namespace
   metrics: [] # who may use port 2381; default: all pods
 

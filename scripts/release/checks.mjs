@@ -117,7 +117,8 @@ async function withMember(cwd, env, use) {
 /** @returns false if helm is not installed */
 export function checkChart(chart) {
   if (spawnSync('helm', ['version']).error?.code === 'ENOENT') return false
-  run('helm', ['lint', '--strict', chart])
-  run('helm', ['template', chart])
+  const values = '--set=auth.secretName=root'
+  run('helm', ['lint', '--strict', chart, values])
+  run('helm', ['template', chart, values])
   return true
 }

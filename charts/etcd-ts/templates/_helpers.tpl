@@ -18,6 +18,11 @@ app.kubernetes.io/component: member
 {{ .Values.tls.secretName | default (empty .Values.tls.issuerRef | ternary "" (print (include "etcd-ts.name" .) "-tls")) }}
 {{- end }}
 
+{{/* Empty if clients need a password or a certificate. */}}
+{{- define "etcd-ts.isAnonymous" -}}
+{{ if not (or .Values.auth.secretName (and (include "etcd-ts.tlsSecret" .) .Values.tls.clientCertAuth)) }}true{{ end }}
+{{- end }}
+
 {{- define "etcd-ts.scheme" -}}
 http{{ if include "etcd-ts.tlsSecret" . }}s{{ end }}
 {{- end }}
