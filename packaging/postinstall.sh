@@ -8,6 +8,11 @@ getent passwd etcd >/dev/null ||
   useradd --system --gid etcd --home-dir /var/lib/etcd --no-create-home --shell /usr/sbin/nologin etcd
 # The package does not own this directory, so that no removal touches it. An empty one may be a newly mounted disk.
 [ -n "$(ls -A --ignore=lost+found /var/lib/etcd 2>/dev/null)" ] || install -d -o etcd -g etcd -m 700 /var/lib/etcd
+# An existing file keeps its mode, and can hold root's password. A group that an operator has chosen keeps its access.
+for settings in /etc/default/etcd /etc/default/etcd.dpkg-old /etc/default/etcd.rpmsave /etc/default/etcd.rpmorig; do
+  [ -f $settings ] || continue
+  if [ "$(stat -L -c %g $settings)" = 0 ]; then chmod go= $settings; else chmod o= $settings; fi
+done
 # On some releases, the removal of etcd-server has masked the unit. This leaves an operator's own mask.
 [ "$1" != configure ] || deb-systemd-helper unmask etcd.service >/dev/null 2>&1 || true
 

@@ -1,7 +1,7 @@
 // The scripts of the Debian package, with their paths in a temporary directory and the system's commands replaced.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { findProgram, makeTempDir, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
@@ -37,6 +37,15 @@ void test('the Debian package, with an enabled unit', async (t) => {
     assert.equal(run('postinstall', 'configure', '0.1.0'), 'start')
     run('preinstall', 'upgrade', '0.1.0')
     assert.equal(run('postinstall', 'configure', '0.1.0'), 'try-restart')
+  })
+
+  await t.test('takes the settings of an earlier installation away from other users', () => {
+    const settings = join(cwd, 'etc/default/etcd')
+    mkdirSync(join(cwd, 'etc/default'), { recursive: true })
+    writeFileSync(settings, 'ETCD_JOIN_PASSWORD=secret\n', { mode: 0o644 })
+    run('postinstall', 'configure', '0.1.0')
+    const { mode, gid } = statSync(settings)
+    assert.equal(mode & 0o777, gid === 0 ? 0o600 : 0o640)
   })
 
   await t.test('does not overwrite an edited unit of etcd-server', () => {
