@@ -38,6 +38,13 @@ export {
   type Proposal,
 } from './proposal.ts'
 export { compareEnds, isOpenEnd } from './range-ends.ts'
+export {
+  REDACTED,
+  withoutAddressPasswords,
+  withoutLikelySecret,
+  withoutUrlPasswords,
+  withoutUserPassword,
+} from './redact.ts'
 export { gatewayMethods, services, UNARY_SUBPROTOCOL } from './services.ts'
 export { OWN_VERSION } from './generated/version.ts'
 export {

@@ -3,7 +3,16 @@
  * anywhere before `--`. Error messages are those of Go's pflag, because scripts match them.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { bytesOf, formatDuration, parseBool, parseDuration, parseInteger, quote } from '@etcd-ts/api'
+import {
+  bytesOf,
+  formatDuration,
+  parseBool,
+  parseDuration,
+  parseInteger,
+  quote,
+  withoutLikelySecret,
+  withoutUserPassword,
+} from '@etcd-ts/api'
 
 export type FlagType = 'bool' | 'string' | 'int' | 'int64' | 'uint' | 'duration' | 'strings'
 
@@ -15,6 +24,8 @@ export interface FlagSpec {
   readonly default?: string
   readonly usage: string
   readonly required?: true
+  /** Makes a value that is not empty fit for `--debug`. */
+  readonly redact?: (value: string) => string
   /** etcdctl 3.4 lacks this flag, so the help lists it in its notes (see `help.ts`). */
   readonly newer?: true
 }
@@ -133,7 +144,10 @@ export class FlagSet {
   #parseLong(arg: string, queue: string[]): void {
     const equals = arg.indexOf('=')
     const name = equals < 0 ? arg.slice(2) : arg.slice(2, equals)
-    if (name === '' || name.startsWith('-')) throw new Error(`bad flag syntax: ${arg}`)
+    if (name === '' || name.startsWith('-')) {
+      const shown = arg.replace(/(?<==).+/s, (value) => withoutLikelySecret(name, value))
+      throw new Error(`bad flag syntax: ${shown}`)
+    }
     const spec = this.#specs.get(name)
     if (!spec) throw new Error(`unknown flag: --${name}`)
     if (equals >= 0) return this.#accept(spec, arg.slice(equals + 1))
@@ -148,7 +162,8 @@ export class FlagSet {
       const letter = letters[0]!
       const rest = letters.slice(1)
       const spec = this.#shorts.get(letter)
-      if (!spec) throw new Error(`unknown shorthand flag: ${quotedLetter(letter)} in -${letters}`)
+      if (!spec)
+        throw new Error(`unknown shorthand flag: ${quotedLetter(letter)} in -${withoutUserPassword(letters)}`)
       if (letters.length > 2 && rest.startsWith('=')) return this.#accept(spec, rest.slice(1))
       if (spec.type === 'bool') {
         this.#accept(spec, 'true')

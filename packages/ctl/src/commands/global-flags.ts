@@ -1,3 +1,4 @@
+import { REDACTED, withoutUserPassword } from '@etcd-ts/api'
 import type { FlagSpec } from '../cli/flags.ts'
 import { outputVersionFlag } from '../output/style.ts'
 
@@ -80,13 +81,20 @@ export const globalFlags: readonly FlagSpec[] = [
     type: 'string',
     newer: true,
     usage: 'JWT to authenticate with, instead of a user name and password',
+    redact: () => REDACTED,
   },
   {
     name: 'user',
     type: 'string',
     usage: 'user to authenticate as, NAME[:PASSWORD]; prompts for a missing password',
+    redact: withoutUserPassword,
   },
-  { name: 'password', type: 'string', usage: 'password; --user then contains only the name' },
+  {
+    name: 'password',
+    type: 'string',
+    usage: 'password; --user then contains only the name',
+    redact: () => REDACTED,
+  },
   {
     name: 'discovery-srv',
     short: 'd',

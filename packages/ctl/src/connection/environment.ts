@@ -1,4 +1,4 @@
-import { quote } from '@etcd-ts/api'
+import { quote, withoutLikelySecret } from '@etcd-ts/api'
 import { allowsColor, readableLogLine } from '@etcd-ts/platform/terminal'
 import type { FlagSet, FlagSpec } from '../cli/flags.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
@@ -39,7 +39,11 @@ export function applyEnvironment(
       throw new ExitError(ExitCode.Error, '')
     }
     if (!flag || value === undefined || value === '') {
-      logLine(io, 'warn', `unrecognized environment variable ${name}=${value ?? ''}`)
+      logLine(
+        io,
+        'warn',
+        `unrecognized environment variable ${name}=${withoutLikelySecret(name, value ?? '')}`,
+      )
     }
   }
   for (const [name, flag] of byVariable) {

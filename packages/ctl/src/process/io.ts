@@ -10,7 +10,7 @@ export interface Io extends StandardOutput {
   readonly env: Readonly<Record<string, string | undefined>>
   /** Whether standard error is a terminal. */
   readonly errIsTerminal: boolean
-  /** Drops the text if the write fails. */
+  /** Redacts the passwords of URLs. Drops the text if the write fails. */
   err(text: string): void
   /** Like `err`, for a warning that etcd does not print. A reader that is stuck or has left does not affect the command. */
   tryErr?(text: string): Promise<void>

@@ -1,5 +1,5 @@
 import { fstatSync, writeSync } from 'node:fs'
-import { textOf } from '@etcd-ts/api'
+import { textOf, withoutUrlPasswords } from '@etcd-ts/api'
 import { exitByBrokenPipe } from '@etcd-ts/platform/standard-streams'
 import type { Input } from './input.ts'
 import type { Io } from './io.ts'
@@ -27,7 +27,7 @@ export class ProcessIo implements Io {
 
   err(text: string): void {
     try {
-      this.#stderr.write(text)
+      this.#stderr.write(withoutUrlPasswords(text))
     } catch {
       // There is nowhere to report this, and a log must not stop a command.
     }
@@ -36,7 +36,7 @@ export class ProcessIo implements Io {
   async tryErr(text: string): Promise<void> {
     // A dynamic import of `platform` would put all of that package into the bundles.
     const { tryErr } = await import('./queued-output.ts')
-    tryErr(text)
+    tryErr(withoutUrlPasswords(text))
   }
 
   async flush(): Promise<void> {

@@ -1,5 +1,5 @@
 /** Creates a client from the global flags and their environment variables. */
-import { milliseconds, quote } from '@etcd-ts/api'
+import { milliseconds, quote, REDACTED } from '@etcd-ts/api'
 import { lookupHost } from '@etcd-ts/platform/dns'
 import { Client, NoEndpointsError, isConnectionError } from './client.ts'
 import { readCaBundle, readKeyPair } from '../connection/tls-files.ts'
@@ -74,7 +74,9 @@ async function areUnresolvable(urls: readonly string[]): Promise<boolean> {
 }
 
 function curlCommand({ method, url, body }: HttpRequest): string {
-  return `curl -X ${method} ${urlText(url)}${body === undefined ? '' : ` -d ${quote(body)}`}`
+  // A key's value is form-encoded, so only the JSON of a user can match.
+  const shown = body?.replace(/"password":"(?:[^"\\]|\\.)*"/, `"password":"${REDACTED}"`)
+  return `curl -X ${method} ${urlText(url)}${shown === undefined ? '' : ` -d ${quote(shown)}`}`
 }
 
 /** The value of a flag, falling back to its environment variable. */

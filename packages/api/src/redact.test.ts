@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { withoutLikelySecret, withoutUrlPasswords } from './redact.ts'
+
+for (const [text, shown = text] of [
+  ['dial http://u:p@a:1: refused', 'dial http://u:<redacted>@a:1: refused'],
+  ['http://a:1,https://u:p/@,x@b:2', 'http://a:1,https://u:<redacted>@b:2'],
+  ['http://a:1,unix://@abstract'],
+  ['{"url":"http://a:1","key":"user:bob@example.com"}'],
+]) {
+  void test(`${text} is printed as ${shown}`, () => assert.equal(withoutUrlPasswords(text!), shown))
+}
+
+for (const [name, value, shown = value] of [
+  ['ETCD_JOIN_PSSWORD', 'p', '<redacted>'],
+  ['ETCDCTL_USERNAME', 'root:1234', 'root:<redacted>'],
+  ['ETCD_PROXY_URL', 'http://u:a b@c:1', 'http://u:<redacted>@c:1'],
+  ['ETCD_HOSTS', 'a:2379,b:2379'],
+  ['ETCD_PORT', 'tcp://10.0.0.1:2379'],
+  ['ETCDCTL_WATCH_KEY', 'foo'],
+]) {
+  void test(`${name}=${value} is printed with ${shown}`, () =>
+    assert.equal(withoutLikelySecret(name!, value!), shown))
+}
