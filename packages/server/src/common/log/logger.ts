@@ -1,3 +1,4 @@
+import { withoutUrlPasswords } from '@etcd-ts/api'
 import { type Clock, messageOf, withSourcePositions } from '@etcd-ts/platform'
 import type { Note } from '../config/diagnostics.ts'
 import { type LogLevel, type LogSettings, logLevels } from '../config/log-settings.ts'
@@ -73,7 +74,7 @@ export function loggerOf(
     logLevels.indexOf(level) >= logLevels.indexOf(settings.level)
   const write = (level: LogLevel, msg: string, fields: LogFields = {}): void => {
     if (!isEnabled(level)) return
-    const line = jsonOf({ level, ts: zapTime(clock.wallMs()), caller, msg, ...fields })!
+    const line = withoutUrlPasswords(jsonOf({ level, ts: zapTime(clock.wallMs()), caller, msg, ...fields })!)
     sink.write(`${settings.format === 'console' ? asConsole(line) : line}\n`)
   }
   const writeLast = (level: 'panic' | 'fatal', message: string, fields: LogFields = {}): void => {

@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { hexId, quote } from '@etcd-ts/api'
+import { hexId, quote, withoutAddressPasswords } from '@etcd-ts/api'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import { ConfigError } from '../../../common/config/index.ts'
 import type { Logger } from '../../../common/log/index.ts'
@@ -177,7 +177,8 @@ class V2Discovery {
 
 function splitUrl(text: string): { endpoint: string; token: string } {
   const url = parseHttpUrl(text)
-  if (url === undefined) throw new ConfigError(`parse ${quote(text)}: not a URL of a discovery service`)
+  if (url === undefined)
+    throw new ConfigError(`parse ${quote(withoutAddressPasswords(text))}: not a URL of a discovery service`)
   const token = posix.join('/', decodeURI(url.pathname)).replace(/\/$/, '')
   return { endpoint: url.origin, token }
 }
@@ -186,7 +187,8 @@ function splitUrl(text: string): { endpoint: string; token: string } {
 function proxyOf(text: string, logger: Logger): URL | undefined {
   if (text === '') return undefined
   const proxy = parseHttpUrl(text) ?? parseHttpUrl(`http://${text}`)
-  if (proxy === undefined) throw new ConfigError(`invalid proxy address ${quote(text)}`)
+  if (proxy === undefined)
+    throw new ConfigError(`invalid proxy address ${quote(withoutAddressPasswords(text))}`)
   logger.info('running proxy with discovery', { 'proxy-url': proxy.origin })
   return proxy
 }
