@@ -2,6 +2,7 @@ import { variableOf } from '../../packages/server/src/common/config/environment.
 import { describeFeatures, resolveFeatures } from '../../packages/server/src/common/config/feature-gates.ts'
 import { flagTable, ignoredFlags, ownFlags } from '../../packages/server/src/common/config/flag-table.ts'
 import { aliasKeys, refusedKeys } from '../../packages/server/src/common/config/flagless-keys.ts'
+import { fileKeyOf } from '../../packages/server/src/common/config/flag-types.ts'
 import { flagRow } from '../../packages/server/src/common/config/flag-values.ts'
 import { ineffectiveProxyFlags, proxyCommands } from '../../packages/server/src/common/config/proxy-flags.ts'
 import { code, table } from '../markdown.mjs'
@@ -11,23 +12,31 @@ export const path = 'docs/reference/flags.md'
 const NO_EFFECT = '**No effect.**'
 
 const PROXY_REASONS = {
-  'trusted-ca-file': 'The gateway forwards bytes, and leaves the verification of members to its clients.',
   'enable-pprof': 'The proxy has no users to restrict profiles to. Use `node --cpu-prof`.',
   'experimental-leasing-prefix': 'The proxy caches no keys.',
 }
 
-/** Keys that etcd reads, and that a member ignores. */
-const IGNORED_KEYS = [
+const OVERWRITTEN = 'etcd overwrites them. Use `client-transport-security` and `peer-transport-security`.'
+
+/** Keys that look like restrictions, but have no effect in etcd. */
+const DEAD_RESTRICTIONS = [
   [
-    '*TLSInfo.CertFile *TLSInfo.KeyFile *TLSInfo.ClientCertFile *TLSInfo.ClientKeyFile *TLSInfo.TrustedCAFile *TLSInfo.ClientCertAuth ' +
-      '*TLSInfo.AllowedCNs *TLSInfo.AllowedHostnames ClientAutoTLS PeerAutoTLS',
-    'etcd overwrites them too. Use `client-transport-security` and `peer-transport-security`.',
+    '*TLSInfo.TrustedCAFile *TLSInfo.ClientCertAuth *TLSInfo.AllowedCNs *TLSInfo.AllowedHostnames',
+    OVERWRITTEN,
   ],
   [
     '*TLSInfo.MinVersion *TLSInfo.MaxVersion',
-    'etcd overwrites them too. Use `tls-min-version` and `tls-max-version`.',
+    'etcd overwrites them. Use `tls-min-version` and `tls-max-version`.',
   ],
   ['HostWhitelist', 'In etcd it only adds to `*`. Use `host-whitelist`.'],
+]
+
+/** Keys that etcd reads, and that a member ignores. */
+const IGNORED_KEYS = [
+  [
+    '*TLSInfo.CertFile *TLSInfo.KeyFile *TLSInfo.ClientCertFile *TLSInfo.ClientKeyFile ClientAutoTLS PeerAutoTLS',
+    OVERWRITTEN,
+  ],
   ['PeerTLSInfo.SkipClientSANVerify', 'Use `peer-transport-security.skip-client-san-verification`.'],
   [
     'client-transport-security.skip-client-san-verification ClientTLSInfo.SkipClientSANVerify',
@@ -76,7 +85,7 @@ function flagCells(row) {
   if (row.name === 'socket-reuse-address') description.push(NO_EFFECT)
   if (ownFlags.includes(row.name)) description.push('**Not in etcd.**')
   const variable = row.name === 'version' ? 'none' : code(variableOf(row.name))
-  const key = row.yaml === null ? 'none' : code((row.yaml ?? [row.name]).join('.'))
+  const key = row.yaml === null ? 'none' : code(fileKeyOf(row))
   return [code(`--${row.name}`), code(row.default), description.join(' '), variable, key]
 }
 
@@ -85,19 +94,24 @@ function flagSection(group) {
   return `## ${group}\n\n${table(['Flag', 'Default', 'Description', 'Variable', 'File key'], rows)}`
 }
 
+function keyRows(rows, effect) {
+  return rows.map(([keys, reason]) => [
+    keys
+      .split(' ')
+      .map((key) => code(key))
+      .join(', '),
+    `${effect} ${reason}`,
+  ])
+}
+
 function otherKeyTable() {
   return table(
     ['File key', 'Effect'],
     [
       ...Object.entries(aliasKeys).map(([key, flag]) => [code(key), `Sets ${code(`--${flag}`)}.`]),
       ...Object.entries(refusedKeys).map(([key, other]) => [code(key), `**Refused.** Use ${code(other)}.`]),
-      ...IGNORED_KEYS.map(([keys, reason]) => [
-        keys
-          .split(' ')
-          .map((key) => code(key))
-          .join(', '),
-        `${NO_EFFECT} ${reason}`,
-      ]),
+      ...keyRows(DEAD_RESTRICTIONS, '**Refused.**'),
+      ...keyRows(IGNORED_KEYS, NO_EFFECT),
     ],
   )
 }
@@ -133,7 +147,7 @@ existing configuration still starts.
 
 A member takes its settings either from a configuration file, or from flags and environment variables. It never merges the two.
 
-1. If \`--config-file\` or \`ETCD_CONFIG_FILE\` names a file, only that file applies. All other flags and variables are ignored.
+1. If \`--config-file\` or \`ETCD_CONFIG_FILE\` names a file, only that file applies. Other flags and variables are ignored, except for [restrictions](#restrictions).
 2. Otherwise each setting comes from its flag or from its variable. Giving them different values is an error, even if the variable is empty.
 3. A setting that is not given takes its default. An empty variable counts as not given.
 
@@ -158,6 +172,23 @@ client-transport-security:
   cert-file: /etc/etcd/server.crt
   key-file: /etc/etcd/server.key
 \`\`\`
+
+### Restrictions
+
+A restriction takes effect, or the member does not start, and says what to set instead. These flags count as restrictions if their value is not
+the default, empty or \`*\`: ${flagTable.flatMap((row) => (row.restricts ? [code(`--${row.name}`)] : [])).join(', ')}.
+
+| A member does not start with | unless |
+| --- | --- |
+| a restriction in a flag or variable, beside a configuration file | the file sets the same value |
+| a restriction in a misspelt variable, or in a key that is misspelt, misplaced or in a second YAML document | the right name has the same value |
+| a duplicate key that lifts a restriction | |
+| \`--client-cert-auth\`, allowed names or a CRL, but no \`--trusted-ca-file\`; likewise for peers | none of that side's URLs has TLS |
+| any of those or a CA file, and a certificate from \`--auto-tls\`; likewise for peers | none of that side's URLs has TLS |
+| any of those for clients, and the default client URL, which has no TLS | |
+
+\`ETCD_ROOT_PASSWORD\` stands for \`--require-auth\` with that \`--join-password\`, and \`ETCD_ROOT_PASSWORD_FILE\` names a file that contains
+the password. A setting that contradicts them is an error, and so is a configuration file that does not say the same.
 
 ${groups.map(flagSection).join('\n\n')}
 

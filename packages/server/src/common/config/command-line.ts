@@ -1,7 +1,8 @@
 import { GoFlagError, parseGoFlags, splitGoFlag } from '@etcd-ts/api'
-import { ConfigError, note, REDACTED, type Note, useInstead } from './diagnostics.ts'
+import { ConfigError, note, type Note, useInstead } from './diagnostics.ts'
 import { ignoredFlags, removedFlags } from './flag-table.ts'
 import { flagRow, FlagValues } from './flag-values.ts'
+import { errorWithoutSecrets } from './secret-arguments.ts'
 
 const ignored = new Set(ignoredFlags)
 
@@ -47,7 +48,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     if (error.unknownFlag === 'help' || error.unknownFlag === 'h') return { kind: 'help' }
     const replacement = removedFlags.get(error.unknownFlag ?? '')
     const text = replacement && useInstead(`--${error.unknownFlag}`, `--${replacement}`)
-    return { kind: 'invalid', error: text ?? error.message }
+    return { kind: 'invalid', error: text ?? errorWithoutSecrets(error.message, args) }
   }
 }
 
@@ -63,17 +64,4 @@ export function strayAdvice(before: string, stray: string): string | undefined {
 
 export function noLongerSupported(name: string): Note {
   return note('warn', 'flag is no longer supported, ignoring it', { flag: name })
-}
-
-/** Redacts the values of secret flags, so that the arguments can be logged. */
-export function withoutSecrets(args: readonly string[]): readonly string[] {
-  return args.map((argument, index) => {
-    const { name, value } = splitGoFlag(argument)
-    if (value !== undefined && flagRow(name)?.secret === true)
-      return `${argument.slice(0, -value.length)}${REDACTED}`
-    const before = args[index - 1] ?? ''
-    const isValue =
-      before.startsWith('-') && !before.includes('=') && flagRow(splitGoFlag(before).name)?.secret === true
-    return isValue ? REDACTED : argument
-  })
 }

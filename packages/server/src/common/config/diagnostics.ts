@@ -16,8 +16,6 @@ export function note(level: Note['level'], message: string, fields: Note['fields
   return { level, message, fields }
 }
 
-export const REDACTED = '<redacted>'
-
 /** Extracts `no such file or directory` from `ENOENT: no such file or directory, open 'x'`. */
 export function systemErrorText(error: unknown): string {
   if (errorCode(error) === 'EISDIR') return 'is a directory'

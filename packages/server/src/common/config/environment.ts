@@ -1,8 +1,8 @@
-import { quote } from '@etcd-ts/api'
+import { quote, REDACTED, withoutAddressPasswords, withoutLikelySecret } from '@etcd-ts/api'
 import { dataPaths } from '@etcd-ts/data-dir'
 import type { Disk } from '@etcd-ts/platform'
 import { noLongerSupported } from './command-line.ts'
-import { ConfigError, note, REDACTED, type Note, useInstead } from './diagnostics.ts'
+import { ConfigError, note, type Note, useInstead } from './diagnostics.ts'
 import { flagTable, ignoredFlags, removedFlags } from './flag-table.ts'
 import { flagRow, type FlagValues } from './flag-values.ts'
 import type { ServerConfig } from './server-config.ts'
@@ -20,6 +20,9 @@ export type EnvironmentResult = {
 const notForFlags = new Set(['version'])
 /** Checked first, because a configuration file disables all other variables. */
 export const CONFIG_FILE_VARIABLE = 'ETCD_CONFIG_FILE'
+/** These two have no flag; see `root-password.ts`. */
+export const ROOT_PASSWORD_VARIABLE = 'ETCD_ROOT_PASSWORD'
+export const ROOT_PASSWORD_FILE_VARIABLE = 'ETCD_ROOT_PASSWORD_FILE'
 
 const claimedNames = [...flagTable.map((row) => row.name), ...ignoredFlags]
   .filter((name) => !notForFlags.has(name))
@@ -42,7 +45,7 @@ export function applyEnvironment(
   env: Environment,
 ): EnvironmentResult {
   const notes: Note[] = []
-  const used = new Set<string>()
+  const used = new Set([ROOT_PASSWORD_VARIABLE, ROOT_PASSWORD_FILE_VARIABLE])
   let invalid: string | undefined
   for (const name of claimedNames) {
     const variable = variableOf(name)
@@ -54,16 +57,16 @@ export function applyEnvironment(
     if (given.has(name) && row !== undefined && values.equals(row, text)) used.add(variable)
     if (given.has(name) || text === '') continue
     used.add(variable)
+    const shown = row?.secret === true ? REDACTED : withoutAddressPasswords(text)
     if (text !== bare) notes.push(note('warn', WRAPPED, { 'variable-name': variable }))
     try {
       if (row === undefined) notes.push(noLongerSupported(name))
       else values.setText(row, text)
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
-      invalid = `invalid value ${quote(text)} for ${variable}: ${error.message}`
+      invalid = `invalid value ${quote(shown)} for ${variable}: ${error.message}`
       continue
     }
-    const shown = row?.secret === true ? REDACTED : text
     notes.push(
       note('info', 'recognized and used environment variable', {
         'variable-name': variable,
@@ -83,7 +86,7 @@ export function applyEnvironment(
     if (variable.startsWith('ETCD_')) {
       notes.push(
         note('warn', 'unrecognized environment variable', {
-          'environment-variable': shownAs(variable, text),
+          'environment-variable': `${variable}=${withoutLikelySecret(variable, text)}`,
           ...hintFor(variable, claimedNames.map(variableOf)),
         }),
       )
@@ -114,11 +117,6 @@ export function misleadingVariable(
 }
 
 /** Some tools that load env files leave quotes or a Windows line ending in the value. */
-function withoutWrapping(text: string): string {
+export function withoutWrapping(text: string): string {
   return text.trim().replace(/^(["'])(.*)\1$/s, '$2')
-}
-
-/** An unknown variable may hold a secret, such as the root password that some images use. */
-function shownAs(variable: string, text: string): string {
-  return `${variable}=${/PASS|SECRET|CREDENTIAL|TOKEN|KEY|USER/.test(variable) ? REDACTED : text}`
 }

@@ -55,6 +55,7 @@ const contexts: Record<string, unknown>[] = [
   {},
   { 'enable-distributed-tracing': true, 'auto-compaction-retention': '1' },
   { 'log-outputs': ['log'] },
+  { 'listen-client-urls': 'http://127.0.0.1:2' },
   { 'log-outputs': ['log'], 'enable-log-rotation': true },
   { 'peer-transport-security.auto-tls': true, 'experimental-enable-lease-checkpoint': true },
   { 'discovery-config.token': 't', 'discovery-config.client.endpoints': ['a:1'] },
@@ -72,14 +73,17 @@ function outcomeOf(key: string, type: string, spell = (name: string) => name): s
       return isDeepStrictEqual(result.config, without.config) ? 'No effect' : 'Honoured'
     })
   })
-  return (['Honoured', 'No effect'] as const).find((outcome) => results.includes(outcome)) ?? 'Refused'
+  // A restriction may be ignored if its value restricts nothing.
+  const ranking = RESTRICTS.test(key)
+    ? (['Honoured', 'Refused', 'No effect'] as const)
+    : (['Honoured', 'No effect', 'Refused'] as const)
+  return ranking.find((outcome) => results.includes(outcome))!
 }
 
 /** `logger` and `proxy` have only one behaviour. `CORS` is the key `cors`, which takes no map. */
 const NO_OTHER_VALUE = new Set(['logger', 'proxy', 'Proxy', 'CORS'])
-/** They restrict nothing in etcd, which overwrites them with other keys, or keeps `*` in the whitelist. */
-const DEAD_IN_ETCD =
-  /^(\w+TLSInfo\.(AllowedCNs|AllowedHostnames|ClientCertAuth|TrustedCAFile|M..Version)|ClientTLSInfo\.ServerName|HostWhitelist)$/
+/** It restricts nothing in etcd. */
+const DEAD_IN_ETCD = 'ClientTLSInfo.ServerName'
 const RESTRICTS =
   /allowed|cert-?auth|trusted|cacert|crl|cipher|version$|server-?name|whitelist|cors|^listen.?(client|peer)|^l.urls/i
 
@@ -93,7 +97,7 @@ void describe("the keys of etcd's configuration file", () => {
       // Its row in the manual names the systems on which it works.
       const isUnsupported = key === 'socket-options.reuse-port' && process.platform !== 'linux'
       assert.equal(outcome, NO_OTHER_VALUE.has(key) ? 'Refused' : isUnsupported ? 'No effect' : claim)
-      if (RESTRICTS.test(key) && !DEAD_IN_ETCD.test(key)) assert.notEqual(outcome, 'No effect')
+      if (RESTRICTS.test(key) && key !== DEAD_IN_ETCD) assert.notEqual(outcome, 'No effect')
       assert.equal(
         outcomeOf(key, type, (name) => name.toUpperCase()),
         outcome,

@@ -52,6 +52,8 @@ export interface RowOptions {
   readonly yamlList?: boolean
   readonly choices?: readonly string[]
   readonly secret?: boolean
+  /** Whether a value other than the default restricts access. A member does not start if it would ignore one. */
+  readonly restricts?: boolean
   /** The current name of this flag, which wins if both are set. */
   readonly oldNameOf?: string
   /** The feature gate that replaced this flag. */
@@ -93,6 +95,11 @@ export function group<Flag extends FlagDefinition>(
   flags: readonly Flag[],
 ): readonly (Flag & { readonly group: HelpGroup })[] {
   return flags.map((definition) => ({ ...definition, group: heading }))
+}
+
+/** The flag's key in the configuration file, with a dot for each level. */
+export function fileKeyOf({ name, yaml }: FlagRow): string {
+  return yaml?.join('.') ?? name
 }
 
 const INTEGER_TYPES = {
@@ -151,6 +158,20 @@ export function readFlagValue(row: FlagRow, text: string): FlagValue {
     case 'gates':
       return parseFeatureGates(text)
   }
+}
+
+/** Normalizes spellings that the flag parser would reject: `yes` and `off` for booleans, `1e3` and `5.0` for integers. */
+export function spelledForFlag(kind: FlagKind, written: string): string {
+  if (kind === 'string') return written
+  const text = written.trim()
+  if (kind === 'bool') {
+    if (/^(?:y|yes|on|true)$/i.test(text)) return 'true'
+    return /^(?:n|no|off|false)$/i.test(text) ? 'false' : text
+  }
+  if (kind !== 'duration' && integerType(kind) === undefined) return text
+  const number = /[.e]/i.test(text) ? Number(text) : NaN
+  const plain = Number.isSafeInteger(number) ? String(number) : text
+  return kind === 'duration' && /^[+-]?\d+$/.test(plain) ? `${plain}ns` : plain
 }
 
 function readInteger(kind: IntegerKind, text: string): number {

@@ -3,15 +3,15 @@ import { ConfigError } from './diagnostics.ts'
 import { flagTable, type FlagName, type KnownFlag } from './flag-table.ts'
 import { defaultValue, readFlagValue, type FlagRow, type FlagValue, type ValueOf } from './flag-types.ts'
 
+export type KnownRow = FlagRow & { readonly name: FlagName }
+
 type RowOf<Name extends FlagName> = Extract<KnownFlag, { name: Name }>
 
-const rowsByName = new Map<string, FlagRow & { readonly name: FlagName }>(
-  flagTable.map((row) => [row.name, row]),
-)
+const rowsByName = new Map<string, KnownRow>(flagTable.map((row) => [row.name, row]))
 
 const olderNames = flagTable.filter(({ oldNameOf }) => oldNameOf !== undefined)
 
-export function flagRow(name: string): (FlagRow & { readonly name: FlagName }) | undefined {
+export function flagRow(name: string): KnownRow | undefined {
   return rowsByName.get(name)
 }
 
@@ -19,12 +19,12 @@ export class FlagValues {
   readonly #given = new Map<FlagName, FlagValue>()
 
   /** As in etcd, an empty URL list marks the flag as set but keeps its value. @throws see `readFlagValue` */
-  setText(row: FlagRow & { readonly name: FlagName }, text: string): void {
+  setText(row: KnownRow, text: string): void {
     const value = row.kind === 'urls' && text === '' ? this.get(row.name) : readFlagValue(row, text)
     this.#given.set(row.name, value)
   }
 
-  setValue(row: FlagRow & { readonly name: FlagName }, value: FlagValue): void {
+  setValue(row: KnownRow, value: FlagValue): void {
     this.#given.set(row.name, value)
   }
 
@@ -33,7 +33,7 @@ export class FlagValues {
   }
 
   /** Whether `text` is a valid spelling of the flag's value. */
-  equals(row: FlagRow & { readonly name: FlagName }, text: string): boolean {
+  equals(row: KnownRow, text: string): boolean {
     if (row.kind === 'urls' && text === '') return this.isDefault(row.name)
     try {
       return isDeepStrictEqual(readFlagValue(row, text), this.get(row.name))

@@ -1,6 +1,5 @@
 export type { AuthToken } from './auth-token.ts'
 export type { AutoCompaction } from './auto-compaction.ts'
-export { withoutSecrets } from './command-line.ts'
 export { opensslCiphers, tlsVersions } from './tls-protocol.ts'
 export { ConfigError, systemErrorText, type Note } from './diagnostics.ts'
 export { misleadingVariable } from './environment.ts'
@@ -14,6 +13,7 @@ export {
 } from './log-settings.ts'
 export { type FlagOptions, isLogOption, readMemberOptions } from './member-options.ts'
 export { ineffectiveProxyFlags } from './proxy-flags.ts'
+export { withoutSecrets } from './secret-arguments.ts'
 export { parseServerArguments, type ServerArguments } from './server-arguments.ts'
 export {
   type DiscoveryConfig,

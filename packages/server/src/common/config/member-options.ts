@@ -2,14 +2,15 @@
  * The server flags as options of an embedded member: camel-case names and typed values, with the same validation.
  * Environment variables and configuration files are not read.
  */
-import { quote } from '@etcd-ts/api'
+import { quote, withoutUrlPasswords } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
 import { type Addresses, buildConfig } from './build-config.ts'
+import { checkCertificateRestrictions } from './certificate-restrictions.ts'
 import { ConfigError, nearestName, useInstead } from './diagnostics.ts'
 import type { FeatureGates } from './feature-gates.ts'
-import { type FlagName, optionTable, removedFlags } from './flag-table.ts'
-import { type FlagKind, type FlagRow, integerType } from './flag-types.ts'
-import { FlagValues } from './flag-values.ts'
+import { optionTable, removedFlags } from './flag-table.ts'
+import { type FlagKind, integerType } from './flag-types.ts'
+import { FlagValues, type KnownRow } from './flag-values.ts'
 import type { ServerConfig } from './server-config.ts'
 import { checkTlsFiles } from './tls-files.ts'
 import { validate } from './validate.ts'
@@ -46,8 +47,7 @@ export type FlagOptions = {
     | undefined
 }
 
-type OptionRow = FlagRow & { readonly name: FlagName }
-const rowsByOption = new Map<string, OptionRow>(optionTable.map((row) => [camelCase(row.name), row]))
+const rowsByOption = new Map<string, KnownRow>(optionTable.map((row) => [camelCase(row.name), row]))
 
 export function isLogOption(name: string): boolean {
   return rowsByOption.get(name)?.group === 'Logging'
@@ -57,11 +57,13 @@ export function isLogOption(name: string): boolean {
  * Builds the configuration of an embedded member. Advertised URLs default to the listen URLs. Without
  * `initialCluster` or discovery, the member forms a single-member cluster.
  *
+ * @param defaults the options that the user has not chosen
  * @throws ConfigError that names the option
  */
-export function readMemberOptions(options: FlagOptions): ServerConfig {
+export function readMemberOptions(options: FlagOptions, defaults: FlagOptions = {}): ServerConfig {
   const values = new FlagValues()
-  for (const [name, value] of Object.entries(options)) if (value !== undefined) setOption(values, name, value)
+  for (const [name, value] of [...Object.entries(defaults), ...Object.entries(options)])
+    if (value !== undefined) setOption(values, name, value)
   const advertisePeerUrls = values.get(
     values.isGiven('initial-advertise-peer-urls') ? 'initial-advertise-peer-urls' : 'listen-peer-urls',
   )
@@ -81,10 +83,11 @@ export function readMemberOptions(options: FlagOptions): ServerConfig {
     validate(values, { ...addresses, clientUrlsMissing: false })
     const config = buildConfig(values, addresses)
     checkTlsFiles(config)
+    checkCertificateRestrictions(values, camelCase, options.listenClientUrls !== undefined)
     return config
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
-    throw new ConfigError(withOptionNames(error.message), { cause: error })
+    throw new ConfigError(withoutUrlPasswords(withOptionNames(error.message)))
   }
 }
 
@@ -107,7 +110,10 @@ function setOption(values: FlagValues, name: string, value: unknown): void {
     else values.setText(row, text)
   } catch (error) {
     const shown = row.secret === true ? '' : ` ${quote(text)}`
-    throw new ConfigError(`invalid value${shown} for option ${name}: ${messageOf(error)}`, { cause: error })
+    // The cause would repeat the password of a URL.
+    throw new ConfigError(
+      withoutUrlPasswords(`invalid value${shown} for option ${name}: ${messageOf(error)}`),
+    )
   }
 }
 

@@ -21,7 +21,7 @@ const gatewayFlags: Readonly<Record<string, ProxyFlag>> = {
   'trusted-ca-file': [
     'string',
     '',
-    'CA file for discovered members; TLS passes through, so clients verify them',
+    'CA file for discovered members in etcd; rejected, because TLS passes through',
   ],
 }
 
@@ -93,7 +93,7 @@ const grpcProxyFlags: Readonly<Record<string, ProxyFlag>> = {
 
 /** Flags that are accepted for compatibility, and ignored with a warning. */
 export const ineffectiveProxyFlags: Readonly<Record<ProxyCommand, readonly string[]>> = {
-  gateway: ['trusted-ca-file'],
+  gateway: [],
   'grpc-proxy': ['enable-pprof', 'experimental-leasing-prefix'],
 }
 

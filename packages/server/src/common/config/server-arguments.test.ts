@@ -236,7 +236,7 @@ void test('variables used and unknown ones are noted, and secrets are not shown'
       ETCD_NAME: 'a',
       ETCD_DISCOVERY_PASSWORD: 'hidden',
       ETCD_NOSUCH: '1',
-      ETCD_ROOT_PASSWORD: 'hidden',
+      ETCD_BACKUP_SECRET: 'hidden',
       PATH: '/bin',
     },
   })
@@ -247,11 +247,7 @@ void test('variables used and unknown ones are noted, and secrets are not shown'
       { 'variable-name': 'ETCD_DISCOVERY_PASSWORD', 'variable-value': '<redacted>' },
       { 'variable-name': 'ETCD_NAME', 'variable-value': 'a' },
       { 'environment-variable': 'ETCD_NOSUCH=1' },
-      {
-        'environment-variable': 'ETCD_ROOT_PASSWORD=<redacted>',
-        advice:
-          "to enable authentication, set ETCD_REQUIRE_AUTH=true, and ETCD_JOIN_PASSWORD to root's password",
-      },
+      { 'environment-variable': 'ETCD_BACKUP_SECRET=<redacted>' },
     ],
   )
   const running = result.notes.find((note) => note.message === 'Running: ')
@@ -805,7 +801,7 @@ void test('a token of type jwt comes with its options', () => {
 })
 
 void test('TLS for plain addresses is warned about', () => {
-  const result = parse({ args: ['--cert-file', 'c', '--key-file', 'k', '--client-cert-auth'] })
+  const result = parse({ args: [...CLIENTS, '--cert-file', 'c', '--key-file', 'k', '--client-cert-auth'] })
   assert.equal(result.kind, 'run')
   assert.deepEqual(
     result.notes

@@ -1,4 +1,4 @@
-import { parseBool, parseDuration, parseInteger, quote } from '@etcd-ts/api'
+import { parseBool, parseDuration, parseInteger, quote, withoutAddressPasswords } from '@etcd-ts/api'
 import { splitHostPort } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import {
@@ -46,7 +46,12 @@ export function parseSubcommand(command: ProxyCommand, args: readonly string[]):
   const values = new ProxyValues(flags, parsed.given)
   if (command === 'gateway') {
     const bad = values.list('endpoints').find((endpoint) => !isAddress(endpoint))
-    if (bad !== undefined) return { kind: 'exit', code: 1, stdout: `error parsing endpoint ${quote(bad)}` }
+    if (bad !== undefined)
+      return {
+        kind: 'exit',
+        code: 1,
+        stdout: `error parsing endpoint ${quote(withoutAddressPasswords(bad))}`,
+      }
     const listen = values.text('listen-addr')
     if (!isAddress(listen)) {
       return { kind: 'exit', code: 1, stdout: `failed to validate listen address: ${listen}\n` }

@@ -34,11 +34,6 @@ void test("etcd's own variables, which the image exports empty, get no hint", ()
     assert.equal(hintOf(variable, ''), undefined, variable)
 })
 
-void test("root's password leads to require-auth", () => {
-  for (const variable of names('ROOT_PASSWORD ROOT_PASSWORD_FILE'))
-    assert.match(String(hintOf(variable)), /ETCD_REQUIRE_AUTH=true.*ETCD_JOIN_PASSWORD/)
-})
-
 void test('a variable that names a file with the value is not just renamed', () => {
   for (const variable of ofEtcd)
     assert.equal(

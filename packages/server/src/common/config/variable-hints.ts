@@ -11,11 +11,6 @@ export function hintFor(variable: string, known: readonly string[]): Note['field
   // As in etcd, an empty variable of a known flag is also unrecognized.
   if (known.includes(variable) || IMAGE_PATH.test(variable)) return {}
   const stem = variable.replace(/_FILE$/, '')
-  if (stem.endsWith('_ROOT_PASSWORD'))
-    return {
-      advice:
-        "to enable authentication, set ETCD_REQUIRE_AUTH=true, and ETCD_JOIN_PASSWORD to root's password",
-    }
   if (known.includes(stem))
     return { advice: `use ${stem}, which takes the setting itself, and not a file that contains it` }
   // The image writes these into a configuration file, in which CLIENT_ selects the section of the client TLS settings.

@@ -65,16 +65,21 @@ export function readYamlMap(text: string): YamlMap | null {
   throw new YamlError(lineOf(document.contents?.range[0] ?? 0), NO_COLON)
 }
 
-/** The line on which the next document after the first begins, unless all of them are empty. */
-export function nextDocumentLine(text: string): number | undefined {
+/** The documents after the first that are not empty, each with its first line. @throws YamlError */
+export function laterDocuments(text: string): { readonly line: number; readonly value: YamlValue }[] {
   const lines = new LineCounter()
+  const lineOf = (offset: number): number => lines.linePos(offset).line
   const [, ...others] = parseAllDocuments(text, {
     schema: 'failsafe',
     logLevel: 'silent',
     lineCounter: lines,
   })
-  const second = others.find(({ contents }) => contents !== null && contents.range[0] < contents.range[1])
-  return second && lines.linePos(second.range[0]).line
+  return others
+    .filter(({ contents }) => contents !== null && contents.range[0] < contents.range[1])
+    .map((document) => ({
+      line: lineOf(document.range[0]),
+      value: convert(document.contents, document, lineOf, new Map()),
+    }))
 }
 
 const NULL_WORDS = new Set(['', '~', 'null', 'Null', 'NULL'])
@@ -178,7 +183,8 @@ function explain(
         : { offset: bracket, reason: `the ${text[bracket]} that begins here is never closed` }
     }
     default:
-      return { offset, reason: message }
+      // After a colon, the message quotes the file, which can hold a password.
+      return { offset, reason: message.replace(/: .*/s, '') }
   }
 }
 

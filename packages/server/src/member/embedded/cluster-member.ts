@@ -85,14 +85,15 @@ export class EmbeddedClusterMember implements ClusterMember {
     if (this.#running !== undefined) return
     const { directory, options, links, time } = this.#context
     const { logger, ...flags } = options
-    const config = readMemberOptions({
-      ...flags,
-      name: this.name,
-      dataDir: join(directory, this.name),
-      unsafeNoFsync: true,
-      listenClientUrls: this.endpoints,
-      listenPeerUrls: links.urlsOf(this.#index) ?? ANY_PORT,
-    })
+    const config = readMemberOptions(
+      {
+        ...flags,
+        name: this.name,
+        dataDir: join(directory, this.name),
+        unsafeNoFsync: true,
+      },
+      { listenClientUrls: this.endpoints, listenPeerUrls: links.urlsOf(this.#index) ?? ANY_PORT },
+    )
     const pauseControl = new PauseControl(time.clock)
     const disk = new SlowDisk(time.clock)
     const running = runMember(config, {

@@ -47,8 +47,7 @@ const ANY_PORT = ['http://127.0.0.1:0']
 export async function startMember(options: MemberOptions = {}): Promise<EmbeddedMember> {
   const { logger: target, signal, ...flags } = options
   signal?.throwIfAborted()
-  const { listenClientUrls = ANY_PORT, listenPeerUrls = ANY_PORT } = flags
-  const config = readMemberOptions({ ...flags, listenClientUrls, listenPeerUrls })
+  const config = readMemberOptions(flags, { listenClientUrls: ANY_PORT, listenPeerUrls: ANY_PORT })
   const log = openLog(target, flags, config)
   if (flags.dataDir !== undefined) return runMember(config, { ...log, signal })
   const directory = await makeTemporaryDirectory()
