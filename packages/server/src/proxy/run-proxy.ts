@@ -1,3 +1,4 @@
+import { withoutUrlPasswords } from '@etcd-ts/api'
 import { messageOf, systemClock } from '@etcd-ts/platform'
 import {
   type ProxyArguments,
@@ -24,6 +25,10 @@ export async function runProxy(
     logger.warn('flag has no effect in this proxy', { flag })
   }
   try {
+    if (command === 'gateway' && flags.text('trusted-ca-file') !== '')
+      throw new Error(
+        'the gateway verifies no certificates; remove --trusted-ca-file, and give that file to the members and clients',
+      )
     const endpoints = await endpointsOf(flags)
     if (command === 'grpc-proxy') await startGrpcProxy(flags, endpoints, logger)
     else {
@@ -35,7 +40,7 @@ export async function runProxy(
     onListening(logger)
   } catch (error) {
     logger.close()
-    process.stderr.write(`${messageOf(error)}\n`)
+    process.stderr.write(`${withoutUrlPasswords(messageOf(error))}\n`)
     process.exit(1)
   }
 }
