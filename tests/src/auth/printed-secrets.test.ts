@@ -56,6 +56,7 @@ void test('a member keeps them out of its log and /debug/vars, and etcdctl out o
   for (const [words, variables, expected] of [
     [`--user=root:${SECRET} get a`, { ETCDCTL_USERNAME: `root:${SECRET}` }, /ETCDCTL_USER=root:<redacted>/],
     ['--user=root get a', { ETCDCTL_PASSWORD: SECRET, ETCDCTL_PASWORD: SECRET }, /_PASSWORD=<redacted>/],
+    ['endpoint status', {}, /<redacted>@127\S+, [0-9a-f]+, /],
     [`--auth-jwt-token=${SECRET} get a`, {}, /_TOKEN=<redacted>/],
     [`--username=root:${SECRET} user add bob:"${SECRET}`, v2, /curl -X PUT .*password.*<redacted>/],
   ] as const)
