@@ -31,8 +31,7 @@ for (const [client, peer, flags, isWeaker] of [
     const argv = [
       ...urls,
       '--advertise-client-urls=http://m1:2379',
-      '--auto-tls',
-      '--peer-auto-tls',
+      ...['cert-file', 'key-file', 'peer-cert-file', 'peer-key-file'].map((flag) => `--${flag}=member.pem`),
       ...flags,
     ]
     const parsed = parseServerArguments(argv, {}, () => '')
