@@ -22,8 +22,14 @@ type Check = (
 /** The v2 proxy of 3.5 is not implemented, and starting a member in its place would do harm. */
 const REJECTED: readonly string[] = ['--proxy=readonly', '--proxy=on']
 
-/** What etcd does not accept by itself either, and a command line in which it does. */
+/** What etcd does not accept by itself either, or would not enforce, and a command line in which it is accepted. */
 const COMPLETED: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(
+    ['--client-crl-file=0', '--client-cert-allowed-hostname=0', '--trusted-ca-file=0'].map((flag) => [
+      flag,
+      `${flag} --listen-client-urls=http://127.0.0.1:1 --advertise-client-urls=http://127.0.0.1:1`,
+    ]),
+  ),
   '--auth-token=jwt': '--auth-token=jwt,sign-method=HS256,priv-key=KEY',
   '--cipher-suites=0': '--cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256',
   '--discovery-endpoints=0': '--discovery-endpoints=localhost:2379 --discovery-token=token',

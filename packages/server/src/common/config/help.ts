@@ -14,7 +14,7 @@ export const usageText = `Usage:
     Print this text and the list of flags.
 
   etcd --config-file
-    Read the configuration from a YAML file and ignore all other flags and environment variables.
+    Read the configuration from a YAML file. Other flags and variables are ignored, or rejected if they restrict access.
 
   etcd gateway
     Start a proxy that forwards TCP connections to members.
