@@ -69,7 +69,9 @@ void describe('the table of flags against the recorded facts', () => {
       if (flag.name === 'initial-cluster' || flag.name === 'experimental-warning-unary-request-duration')
         return // in words
       if (flag.name === 'enable-v2') return // as in 3.3: true
-      if (row.kind === 'duration') assert.equal(parseDuration(row.default), parseDuration(expected))
+      // etcd's `*` lets every web page use a member.
+      if (flag.name === 'cors' || flag.name === 'host-whitelist') assert.equal(row.default, '')
+      else if (row.kind === 'duration') assert.equal(parseDuration(row.default), parseDuration(expected))
       else if (row.kind === 'bool') assert.equal(parseBool(row.default), parseBool(expected))
       else assert.equal(row.default, expected)
     })

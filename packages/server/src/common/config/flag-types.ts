@@ -109,7 +109,7 @@ export function integerType(kind: FlagKind): (typeof INTEGER_TYPES)[IntegerKind]
   return Object.hasOwn(INTEGER_TYPES, kind) ? INTEGER_TYPES[kind as IntegerKind] : undefined
 }
 
-const listKinds: ReadonlySet<FlagKind> = new Set(['urls', 'strings', 'set'])
+const listKinds: ReadonlySet<FlagKind> = new Set(['urls', 'origins', 'strings', 'set'])
 
 /** For list kinds, an empty default is an empty list. */
 export function defaultValue(row: FlagRow): FlagValue {

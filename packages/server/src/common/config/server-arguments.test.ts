@@ -730,7 +730,7 @@ void test('without arguments everything has its default', () => {
   )
   assert.deepEqual(
     [config.cors, config.hostWhitelist, config.tlsCiphers, config.tlsMaxVersion],
-    [['*'], ['*'], [], null],
+    [[], [], [], null],
   )
   assert.deepEqual(config.autoCompaction, { mode: 'off' })
   assert.deepEqual(config.log, { level: 'info', format: 'auto', outputs: ['default'], rotation: null })
