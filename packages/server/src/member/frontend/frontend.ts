@@ -1,6 +1,7 @@
 import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { type ServerConfig, isSecure, isUnix } from '../../common/config/index.ts'
+import { mayBeBrowser } from '../../api/http/browser-headers.ts'
 import { CONSOLE_PATH, hasConsole } from '../../api/http/console.ts'
 import { createHttpServer, serveByNode } from '../../api/http/node-server.ts'
 import { sendError } from '../../api/http/responses.ts'
@@ -91,7 +92,7 @@ export class Frontend {
     this.#closeServers()
     const server = (this.#peerServer = createHttpServer((request, response) => {
       // A 404 would tell a peer that this member runs etcd. As always, browsers get no access to the peer protocol.
-      if (request.headers.origin !== undefined || !handle(request, response))
+      if (mayBeBrowser(request.headers) || !handle(request, response))
         sendError(response, 503, this.#probes.reason)
     }, this.#parts))
     for (const listener of this.#listeners.peer)

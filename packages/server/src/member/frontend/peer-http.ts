@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ApiError, hexId, parseHexId } from '@etcd-ts/api'
 import { peerRoutes, routeOf } from '../../state-machine/auth/access-table.ts'
 import { httpRequester } from '../../state-machine/auth/http-requester.ts'
+import { mayBeBrowser } from '../../api/http/browser-headers.ts'
 import { cancelOnHalfClose, sendError, sendNotFound, targetOf } from '../../api/http/responses.ts'
 import type { Member } from '../member.ts'
 
@@ -29,7 +30,7 @@ export function peerHttpHandler(
     if (request.method !== 'GET') cancelOnHalfClose(response)
     const route = routeOf(peerRoutes, targetOf(request).pathname)
     if (route === undefined) sendNotFound(response)
-    else if (request.headers.origin !== undefined)
+    else if (mayBeBrowser(request.headers))
       sendError(response, 403, 'browser requests are not allowed on a peer URL')
     else if (route.needs === 'peerPort' || !parts.requesters.isRequired || namesMember(member, request))
       serve(request, response)
