@@ -38,7 +38,7 @@ export {
   type Proposal,
 } from './proposal.ts'
 export { compareEnds, isOpenEnd } from './range-ends.ts'
-export { gatewayMethods, services, UNARY_SUBPROTOCOL } from './services.ts'
+export { gatewayMethods, SAME_ORIGIN_HEADER, services, UNARY_SUBPROTOCOL } from './services.ts'
 export { OWN_VERSION } from './generated/version.ts'
 export {
   API_VERSION,

@@ -92,3 +92,9 @@ export const gatewayMethods: ReadonlyMap<string, ServiceMethod> = new Map<string
  * A GET of a method's path with this query gets 204 from a member that has the subprotocol.
  */
 export const UNARY_SUBPROTOCOL = 'etcd-ts.unary'
+
+/**
+ * A page adds this header, with any value, to the requests for its own origin. No other origin can, because no preflight
+ * allows it. So a member recognizes the page even if a reverse proxy has rewritten `Host`.
+ */
+export const SAME_ORIGIN_HEADER = 'x-etcd-same-origin'

@@ -67,8 +67,8 @@ void test('with --cors and --host-whitelist, other pages cannot write in any way
   assert.equal(preflight.resume().headers['access-control-allow-origin'], 'https://app.example')
 })
 
-void test('without --cors, every page may call a client URL, and none a peer URL', async (t) => {
-  const server = await ServerProcess.start(t)
+void test('with --cors=*, every page may call a client URL, and none a peer URL', async (t) => {
+  const server = await ServerProcess.start(t, { env: { ETCD_CORS: '*' } })
   const headers = { origin: 'http://other.example' }
   assert.equal(await webSocketStatus(server.endpoint, headers), 101)
   const put = await httpSender(t, server)('POST', '/v3/kv/put', { headers, body: PUT })

@@ -84,10 +84,10 @@ function launch(): Promise<Browser> {
     executablePath: program!,
     timeout: WAIT_MS,
     args: [
-      // Keep the browser off the network: no background requests, and no DNS.
+      // Keep the browser off the network: no background requests, and no DNS. Names in .example stand for sites on the web.
       '--disable-background-networking',
       '--disable-component-update',
-      '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1',
+      '--host-resolver-rules=MAP *.example 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1',
       // A page is closed before V8's optimizing compilers have repaid their CPU time.
       '--js-flags=--no-turbofan --no-maglev',
     ],
@@ -103,6 +103,15 @@ export async function rewrite(editor: Locator, text: string): Promise<void> {
   await editor.and(editor.page().locator('[contenteditable=true]')).press('ControlOrMeta+a')
   await editor.press('Delete')
   await editor.page().keyboard.insertText(text)
+}
+
+/** Opens any page. Unlike `openConsole`, this intercepts no requests, which would bypass the CORS preflights. */
+export async function openPage(scope: Scope, url: string): Promise<Page> {
+  const page = await (await (browser ??= launch())).newPage()
+  page.setDefaultTimeout(WAIT_MS)
+  freeAfter(scope, () => page.close())
+  await page.goto(url)
+  return page
 }
 
 /** Opens the console, and waits until the page is loaded. */

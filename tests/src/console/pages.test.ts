@@ -1,10 +1,8 @@
 /** How a member serves the web console. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { once } from 'node:events'
 import { rmSync } from 'node:fs'
-import { createServer, request } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { request } from 'node:http'
 import { after, before, test } from 'node:test'
 import { brotliDecompressSync, gunzipSync } from 'node:zlib'
 import { Etcd } from '@etcd-ts/client'
@@ -14,12 +12,12 @@ import {
   findProgram,
   freeAfter,
   ManualScope,
-  type Scope,
   ServerProcess,
   skipWithout,
   tier,
 } from '@etcd-ts/testkit'
 import { openConsole, withoutBrowser, withoutPages } from './in-browser.ts'
+import { proxyBelow } from './reverse-proxy.ts'
 
 const scope = new ManualScope()
 let server: ServerProcess
@@ -53,7 +51,7 @@ test('hashed assets are cached, and the page is revalidated', { skip: withoutPag
   const page = await fetch(`${server.clientUrl}/ui/`)
   assert.equal(page.headers.get('cache-control'), 'no-cache')
   assert.equal(page.headers.get('x-frame-options'), 'DENY')
-  assert.equal(page.headers.get('referrer-policy'), 'no-referrer')
+  assert.equal(page.headers.get('referrer-policy'), 'same-origin')
   const policy = page.headers.get('content-security-policy') ?? ''
   assert.match(policy, /script-src 'self';/)
   assert.match(
@@ -117,53 +115,6 @@ test(
       assert.deepEqual(get(version, `${secureUrl}/ui/${name}`), wanted.bytes, version)
   },
 )
-
-/**
- * Starts a reverse proxy that serves a member under `path`. @returns its URL, and the request targets that it
- * received
- */
-async function proxyBelow(
-  scope: Scope,
-  path: string,
-  member: string,
-): Promise<{ readonly url: string; readonly targets: readonly string[] }> {
-  const targets: string[] = []
-  const proxy = createServer((incoming, outgoing) => {
-    const { method = 'GET', url = '', headers } = incoming
-    targets.push(url)
-    if (!url.startsWith(path)) {
-      outgoing.writeHead(404).end()
-      return
-    }
-    const call = request(`${member}${url.slice(path.length)}`, { method, headers }, (response) => {
-      outgoing.writeHead(response.statusCode!, response.headers)
-      response.pipe(outgoing)
-    })
-    call.on('error', () => outgoing.destroy())
-    incoming.pipe(call)
-  })
-  proxy.on('upgrade', (incoming, socket, head) => {
-    targets.push(incoming.url!)
-    const call = request(`${member}${incoming.url!.slice(path.length)}`, { headers: incoming.headers })
-    call.on('upgrade', ({ rawHeaders }, upstream, first) => {
-      const lines = rawHeaders.flatMap((name, i) => (i % 2 === 0 ? [`${name}: ${rawHeaders[i + 1]}`] : []))
-      socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('\r\n')}\r\n\r\n`)
-      socket.write(first)
-      upstream.write(head)
-      upstream.pipe(socket).pipe(upstream)
-      for (const each of [upstream, socket]) each.on('error', () => each.destroy())
-    })
-    call.on('error', () => socket.destroy())
-    call.end()
-  })
-  proxy.listen(0, '127.0.0.1')
-  await once(proxy, 'listening')
-  freeAfter(scope, () => {
-    proxy.closeAllConnections()
-    proxy.close()
-  })
-  return { url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}${path}`, targets }
-}
 
 test('it works in a browser, and behind a proxy below a path', { skip: withoutBrowser }, async (t) => {
   await openConsole(t, { url: server.clientUrl })

@@ -22,7 +22,7 @@ const SETTINGS = settingsShape<EtcdOptions>({ ...CLIENT_SETTINGS, timeoutMs: 'nu
  * for await (const { events } of etcd.watch(prefix('/config/'))) console.log(events)
  * ```
  *
- * The members must serve the JSON gateway, and `--cors` must allow the page's origin.
+ * The members must serve the JSON gateway, and `--cors` must list the page's origin, unless that is a member's own or, without the flag, on loopback.
  */
 export class Etcd extends EtcdBase {
   /** @param target options, or a low-level client, which `close` then closes too */

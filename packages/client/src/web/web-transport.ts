@@ -2,7 +2,7 @@
  * The browser transport. It uses the JSON gateway: `fetch` for reads, and WebSockets for writes and streams. Requests
  * stay with one member until it fails or the health checks leave it, then fail over to the next.
  */
-import { errorReason, etcdserverpb } from '@etcd-ts/api'
+import { SAME_ORIGIN_HEADER, errorReason, etcdserverpb } from '@etcd-ts/api'
 import {
   type CallOptions,
   Code,
@@ -294,7 +294,11 @@ async function write(sockets: WriteSockets, request: UnaryRequest): Promise<Uint
 async function post({ endpoint, method, body, metadata, signal }: UnaryRequest): Promise<Uint8Array> {
   const authority = authorityOf(endpoint)
   const token = metadata?.get('token')
-  const headers = { 'Content-Type': 'application/json', ...(token !== undefined && { Authorization: token }) }
+  const headers = {
+    'Content-Type': 'application/json',
+    ...(token !== undefined && { Authorization: token }),
+    ...(isOwnOrigin(endpoint) && { [SAME_ORIGIN_HEADER]: '1' }),
+  }
   let response: Response
   let text: string
   try {
@@ -306,6 +310,12 @@ async function post({ endpoint, method, body, metadata, signal }: UnaryRequest):
   const message = response.ok ? method.responseIn(text) : undefined
   if (message === undefined) throw errorIn(text, authority, response.status)
   return message
+}
+
+/** False outside browsers. */
+function isOwnOrigin(endpoint: string): boolean {
+  const { location } = globalThis as { readonly location?: { readonly origin: string } }
+  return location !== undefined && new URL(endpoint).origin === location.origin
 }
 
 /** Browsers hide the cause of a network error from scripts. */

@@ -1,3 +1,4 @@
+import { SAME_ORIGIN_HEADER } from '@etcd-ts/api'
 import { signal } from '@preact/signals'
 import { base64 } from '../commands/base64.ts'
 import { escaped } from '../route/route.ts'
@@ -66,6 +67,7 @@ export async function send(
   const { name, password } = v2User.peek() ?? {}
   const headers = new Headers()
   if (name !== undefined) headers.set('Authorization', `Basic ${base64(`${name}:${password}`)}`)
+  if (new URL(place).origin === location.origin) headers.set(SAME_ORIGIN_HEADER, '1')
   if (method === 'PUT') headers.set('Content-Type', 'application/x-www-form-urlencoded')
   const [url, body] = method === 'PUT' ? [place, form] : [form === '' ? place : `${place}?${form}`, null]
   try {

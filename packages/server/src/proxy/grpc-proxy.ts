@@ -12,6 +12,7 @@ import {
 } from '@etcd-ts/grpc'
 import { type Barrier, messageOf, systemClock } from '@etcd-ts/platform'
 import { type ProxyValues, parseUrl } from '../common/config/index.ts'
+import { BrowserGuard } from '../member/frontend/browser-guard.ts'
 import { split } from '../member/frontend/protocols.ts'
 import { sendOk, sendError, sendNotFound, targetOf } from '../api/http/responses.ts'
 import { HttpDate } from '../api/http/http-date.ts'
@@ -68,7 +69,7 @@ export async function startGrpcProxy(
     listenerTls,
   )
   metrics.beforeRender = () => metrics.grpc.collect([grpc.stats])
-  const handle = pagesOf(members, metrics)
+  const handle = guarded(flags, pagesOf(members, metrics))
   const onRequest = http2Handler(handle, new HttpDate(systemClock), barrier)
   const grpc = new GrpcServer({
     services,
@@ -153,6 +154,23 @@ function servicesOf(
   // oxlint-disable-next-line typescript/no-floating-promises -- `listProxies` catches its errors
   const memberList: Method = { kind: 'unary', handle: (call) => void listProxies(call) }
   return new Map([...forwarding, [ClusterService.MemberList.path, memberList]])
+}
+
+/** Keeps foreign web pages out, as a member does. As in etcd, there are no CORS headers by default. */
+function guarded(flags: ProxyValues, handle: HttpHandler): HttpHandler {
+  const [cors, hostWhitelist] = [flags.list('cors'), flags.list('host-whitelist')]
+  const addresses = [
+    flags.text('listen-addr'),
+    flags.text('advertise-client-url'),
+    flags.text('metrics-addr'),
+  ]
+  const clientUrls = addresses.map((address) => (address.includes('://') ? address : `http://${address}`))
+  const browsers = new BrowserGuard({ cors, hostWhitelist }, () => [{ clientUrls, peerUrls: [] }])
+  return (request, response) => {
+    if (browsers.rejects(request, response)) return
+    if (cors.length > 0) browsers.addCorsHeaders(request, response)
+    handle(request, response)
+  }
 }
 
 /** The HTTP routes. `/metrics` returns a member's metrics, and `/proxy/metrics` the proxy's own. */

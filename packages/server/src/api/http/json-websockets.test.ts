@@ -6,6 +6,7 @@ import { after, before, describe, test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { type CancelReason, type Metadata, type Method, type StreamCall, writeChunked } from '@etcd-ts/grpc'
 import { WebSocket } from 'ws'
+import { BrowserGuard } from '../../member/frontend/browser-guard.ts'
 import { clientHttpHandler, clientHttpUpgrade } from '../../member/frontend/client-http.ts'
 import { JsonGateway } from './json-gateway.ts'
 import { failingBarrier } from '../../common/log/testing/failing-barrier.ts'
@@ -61,8 +62,7 @@ before(async () => {
     v2: undefined,
     console: false,
     trustsCertificates: false,
-    hostWhitelist: ['127.0.0.1'],
-    cors: [],
+    browsers: new BrowserGuard({ hostWhitelist: ['127.0.0.1'], cors: ['*'] }, () => []),
   }
   server = createServer(clientHttpHandler(parts, failingBarrier))
   const upgrade = clientHttpUpgrade(parts, server)

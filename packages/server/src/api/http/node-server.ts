@@ -47,6 +47,7 @@ export function createHttpServer(
     const end = (): void => sendInternalError(response)
     barrier.guardEvents(request, end)
     barrier.guardEvents(response, end)
+    if (hasTwoHosts(request)) return sendBadRequest(response)
     if (hadBareNewline(socket)) {
       if (hasBody(request)) return sendBadRequest(response)
       response.shouldKeepAlive = false
@@ -62,6 +63,16 @@ export function createHttpServer(
   // node:http enforces its timeouts only after this event, and this server never calls `listen`.
   server.emit('listening')
   return server
+}
+
+/** node:http keeps the first `Host`, but a proxy may have checked another. RFC 9112, 3.2, requires status 400. */
+export function hasTwoHosts({ rawHeaders }: IncomingMessage): boolean {
+  let count = 0
+  for (let i = 0; i < rawHeaders.length; i += 2) {
+    const name = rawHeaders[i]!
+    if (name.length === 'host'.length && name.toLowerCase() === 'host') count++
+  }
+  return count > 1
 }
 
 export function serveByNode(server: Server, socket: Socket): void {

@@ -62,6 +62,6 @@ export function rejectWebSocket(socket: Duplex, status: number, reason = STATUS_
       'Sec-Websocket-Version: 13\r\n' +
       'X-Content-Type-Options: nosniff\r\n' +
       'Connection: close\r\n' +
-      `Content-Length: ${text.length}\r\n\r\n${text}`,
+      `Content-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`,
   )
 }

@@ -23,21 +23,17 @@ import type {
   StreamedRequest,
   StreamedResponse,
 } from '../../api/http/messages.ts'
+import { hasTwoHosts } from '../../api/http/node-server.ts'
 import { sendMetrics } from '../../api/http/metrics-page.ts'
 import { type PprofParts, handlePprof } from '../../api/http/pprof.ts'
 import { type RequestTarget, sendBadRequest, parseTarget, redirectsToClean } from '../../api/http/target.ts'
-import {
-  isWebSocketUpgrade,
-  keepUpgradeBodies,
-  rejectWebSocket,
-  serveWithoutUpgrade,
-} from '../../api/http/upgrade.ts'
+import { keepUpgradeBodies, rejectWebSocket, serveWithoutUpgrade } from '../../api/http/upgrade.ts'
 import { type VersionParts, handleVersion } from '../../api/http/version.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { MetricsPage } from '../../common/metrics/index.ts'
 import type { V2Http } from '../../api/v2/v2-http.ts'
 import { debugVars } from '../monitoring.ts'
-import { allowsAllOrigins, isDisallowedOrigin, isListed } from './origins.ts'
+import type { BrowserGuard } from './browser-guard.ts'
 
 /** The handlers behind a client URL. `auth/access-table.ts` maps each path to one of them. */
 export interface ClientHttpParts {
@@ -58,10 +54,7 @@ export interface ClientHttpParts {
   readonly v2: Pick<V2Http, 'handle'> | undefined
   /** Whether gRPC clients can authenticate with a certificate (`--client-cert-auth`). */
   readonly trustsCertificates: boolean
-  /** Allowed Host headers for requests without TLS; `*` allows all. */
-  readonly hostWhitelist: readonly string[]
-  /** Allowed origins of cross-origin requests; an empty list or `*` allows all. */
-  readonly cors: readonly string[]
+  readonly browsers: BrowserGuard
 }
 
 /** Serves `/metrics`. @returns false for any other path */
@@ -72,40 +65,6 @@ export async function handleMetrics(
 ): Promise<boolean> {
   if (targetOf(request).pathname !== '/metrics') return false
   sendMetrics(request, response, await metrics())
-  return true
-}
-
-function hostOf(header: string): string {
-  const bracketed = /^\[([^\]]*)\]/.exec(header)
-  return bracketed?.[1] ?? header.replace(/:\d*$/, '')
-}
-
-/** Guards against DNS rebinding, where a hostile site points its hostname at this member. TLS prevents that too. */
-function isHostAllowed(
-  { hostWhitelist: allowed }: Pick<ClientHttpParts, 'hostWhitelist'>,
-  request: HttpRequest,
-): boolean {
-  if ('encrypted' in request.socket || allowed.length === 0 || allowed.includes('*')) return true
-  return allowed.includes(hostOf(request.headers.host ?? ''))
-}
-
-export function rejectsHost(
-  parts: Pick<ClientHttpParts, 'hostWhitelist'>,
-  request: HttpRequest,
-  response: HttpResponse,
-): boolean {
-  if (isHostAllowed(parts, request)) return false
-  const host = hostOf(request.headers.host ?? '')
-  sendError(
-    response,
-    421,
-    `
-etcd received your request, but the Host header was unrecognized.
-
-Without TLS, this member serves only the hosts in --host-whitelist, as a defence against DNS rebinding (CVE-2018-5702).
-Use HTTPS, or add ${JSON.stringify(host)} to that flag.
-`,
-  )
   return true
 }
 
@@ -122,21 +81,6 @@ function expectsCommonName(parts: ClientHttpParts, request: HttpRequest, { path 
 const NO_COMMON_NAME =
   'CommonName of client sending a request against gateway will be ignored and not used as expected'
 
-const DISALLOWED_ORIGIN = 'the origin of this page is not allowed; to allow it, add it to --cors'
-
-export function addCorsHeaders(
-  parts: Pick<ClientHttpParts, 'cors'>,
-  request: HttpRequest,
-  response: HttpResponse,
-): void {
-  const origin = request.headers.origin
-  const allowsAll = allowsAllOrigins(parts.cors)
-  if (!allowsAll && (origin === undefined || !isListed(parts.cors, origin))) return
-  response.setHeader('Access-Control-Allow-Methods', 'POST, GET, OPTIONS, PUT, DELETE')
-  response.setHeader('Access-Control-Allow-Origin', allowsAll ? '*' : (origin ?? ''))
-  response.setHeader('Access-Control-Allow-Headers', 'accept, content-type, authorization')
-}
-
 /** The host check, CORS and path cleaning that all routes share. @returns undefined if a response was sent */
 function targetToServe(
   parts: ClientHttpParts,
@@ -148,23 +92,15 @@ function targetToServe(
     sendBadRequest(response)
     return undefined
   }
-  if (rejectsHost(parts, request, response)) return undefined
+  const { browsers } = parts
+  if (browsers.rejectsUnlistedHost(request, response) || browsers.rejects(request, response)) return undefined
   if (expectsCommonName(parts, request, target)) {
     sendError(response, 400, NO_COMMON_NAME)
     return undefined
   }
-  addCorsHeaders(parts, request, response)
+  browsers.addCorsHeaders(request, response)
   if (request.method === 'OPTIONS') {
     response.end()
-    return undefined
-  }
-  // GET and HEAD have no side effects, and the browser itself withholds the response from a disallowed origin.
-  if (
-    request.method !== 'GET' &&
-    request.method !== 'HEAD' &&
-    isDisallowedOrigin(parts.cors, request.headers)
-  ) {
-    sendError(response, 403, DISALLOWED_ORIGIN)
     return undefined
   }
   return redirectsToClean(request, response, target) ? undefined : target
@@ -249,13 +185,12 @@ export function clientHttpUpgrade(
     const target = parseTarget(request.url ?? '/')
     const mayUpgrade =
       target !== undefined &&
-      isHostAllowed(parts, request) &&
+      !hasTwoHosts(request) &&
+      !parts.browsers.isUnlistedHost(request) &&
       !expectsCommonName(parts, request, target) &&
       request.method !== 'OPTIONS'
-    if (mayUpgrade && isWebSocketUpgrade(request) && isDisallowedOrigin(parts.cors, request.headers)) {
-      rejectWebSocket(request.socket, 403, DISALLOWED_ORIGIN)
-      return
-    }
+    const rejection = mayUpgrade ? parts.browsers.rejectionOf(request) : undefined
+    if (rejection !== undefined) return rejectWebSocket(request.socket, rejection.status, rejection.text)
     if (mayUpgrade && parts.gateway?.upgrade(request, head)) return
     serveWithoutUpgrade(server, request, head)
   }

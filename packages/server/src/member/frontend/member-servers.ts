@@ -2,6 +2,7 @@ import type { Server as HttpServer } from 'node:http'
 import type { Socket } from 'node:net'
 import { GrpcServer, type GrpcServerOptions, type ServiceTable, isTls, windowsWithin } from '@etcd-ts/grpc'
 import { sendError, sendInternalError, sendNotFound } from '../../api/http/responses.ts'
+import { BrowserGuard } from './browser-guard.ts'
 import {
   type ClientHttpParts,
   clientHttpHandler,
@@ -95,6 +96,7 @@ export class MemberServers {
     const v2 = config.enableV2 ? V2Http.of(member.parts, config.clientTls.clientCertAuth) : undefined
     if (v2 !== undefined) this.#watchV2(v2.gate)
     const probed = { ...member.parts, describePhase: this.#describePhase }
+    const browsers = new BrowserGuard(config, () => member.cluster.members())
     const parts: ClientHttpParts = {
       member: probed,
       metrics: render,
@@ -103,8 +105,7 @@ export class MemberServers {
       pprof: profiler && { ...member.parts, profiler },
       v2,
       trustsCertificates: config.clientTls.clientCertAuth,
-      hostWhitelist: config.hostWhitelist,
-      cors: config.cors,
+      browsers,
     }
     const handle = clientHttpHandler(parts, barrier)
     const clientHttp = createHttpServer(handle, member.parts)
@@ -116,9 +117,7 @@ export class MemberServers {
       ),
     )
     const handleMetricsAlone: HttpHandler = (request, response) => {
-      barrier.watch(serveMetricsListener(probed, render, request, response), () =>
-        sendInternalError(response),
-      )
+      barrier.watch(serveMetricsListener(parts, request, response), () => sendInternalError(response))
     }
     const metricsHttp = createHttpServer(handleMetricsAlone, member.parts)
 
@@ -223,11 +222,11 @@ function grpcServer(
 }
 
 async function serveMetricsListener(
-  member: ClientHttpParts['member'],
-  metrics: ServerMetrics['render'],
+  { member, metrics, browsers }: ClientHttpParts,
   request: HttpRequest,
   response: StreamedResponse,
 ): Promise<void> {
+  if (browsers.rejects(request, response)) return
   if (await handleMetrics(metrics, request, response)) return
   if (await handleHealth(member, request, response)) return
   sendNotFound(response)

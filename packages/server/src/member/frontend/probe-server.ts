@@ -14,16 +14,20 @@ import { sendError, sendInternalError, sendOk, targetOf } from '../../api/http/r
 import type { Listener } from '../../transport/listen/listener.ts'
 import type { MemberPorts } from '../member-ports.ts'
 import type { ServerMetrics } from '../../common/metrics/index.ts'
-import { addCorsHeaders, rejectsHost } from './client-http.ts'
+import type { Member } from '../member.ts'
+import { BrowserGuard, type BrowserRules } from './browser-guard.ts'
+import type { MemberUrls } from './own-sites.ts'
 
 export interface PhaseReport {
   readonly phase: string
+  readonly member: Pick<Member, 'cluster'> | undefined
   /** The phase, how long it has lasted, and what it waits for. */
   describe(): string
 }
 
 export interface ProbeServerParts extends Pick<MemberPorts, 'clock' | 'scheduler' | 'logger'> {
-  readonly config: Pick<ServerConfig, 'cors' | 'hostWhitelist' | 'listenMetricsUrls'>
+  readonly config: BrowserRules &
+    Pick<ServerConfig, 'listenMetricsUrls' | 'advertiseClientUrls' | 'initialCluster'>
   readonly metrics: ServerMetrics
   readonly barrier: Barrier
   report(): PhaseReport
@@ -51,13 +55,15 @@ export class ProbeServer {
   /** The connections that have had no response, each with a function that routes it again. */
   readonly #held = new Map<Socket, () => void>()
   readonly #served = new Set<Socket>()
-  /** `--host-whitelist` does not apply to these. */
+  /** `--host-whitelist` binds only browsers on these. */
   readonly #ofMetricsUrls = new WeakSet<object>()
+  readonly #browsers: BrowserGuard
   readonly #http1: ReturnType<typeof createHttpServer>
   #http2: GrpcServer | undefined
 
   constructor(parts: ProbeServerParts) {
     this.#parts = parts
+    this.#browsers = new BrowserGuard(parts.config, () => this.#knownMembers())
     this.#http1 = createHttpServer((request, response) => {
       // The next request may be one that has to wait.
       response.setHeader('Connection', 'close')
@@ -142,16 +148,29 @@ export class ProbeServer {
     socket.resume()
   }
 
+  /** Until the membership is known, the flags stand in for it. The other members probably use the same client port. */
+  #knownMembers(): MemberUrls[] {
+    const { advertiseClientUrls, initialCluster } = this.#parts.config
+    const configured = {
+      clientUrls: advertiseClientUrls.map(({ text }) => text),
+      // A member with data ignores this flag, so it may be malformed.
+      peerUrls: initialCluster.match(/https?:\/\/[^,]+/g) ?? [],
+    }
+    return [configured, ...(this.#parts.report().member?.cluster.members() ?? [])]
+  }
+
   readonly #handle: HttpHandler = (request, response) =>
     this.#parts.barrier.watch(this.#respond(request, response), () => sendInternalError(response))
 
   async #respond(request: HttpRequest, response: StreamedResponse): Promise<void> {
-    const { config, metrics, scheduler } = this.#parts
+    const { metrics, scheduler } = this.#parts
+    const browsers = this.#browsers
+    if (browsers.rejects(request, response)) return
     const [, name] = targetOf(request).pathname.split('/')
     // A restart would not help.
     if (name === 'livez') return sendOk(response, 'text/plain; charset=utf-8', 'ok\n')
-    if (!this.#ofMetricsUrls.has(request.socket) && rejectsHost(config, request, response)) return
-    addCorsHeaders(config, request, response)
+    if (!this.#ofMetricsUrls.has(request.socket) && browsers.rejectsUnlistedHost(request, response)) return
+    browsers.addCorsHeaders(request, response)
     if (name === 'metrics') return sendMetrics(request, response, await metrics.render(scheduler))
     if (name === 'ui') response.setHeader('Refresh', '2')
     const detail = name === 'readyz' || name === 'ui' ? phaseLine(this.#parts.report().describe()) : ''

@@ -13,6 +13,7 @@ import { MemoryBudget } from '@etcd-ts/grpc'
 import { type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { V2Store } from '@etcd-ts/v2store'
 import { V2Applier } from '../../../state-machine/apply/v2-applier.ts'
+import { BrowserGuard } from '../../../member/frontend/browser-guard.ts'
 import { clientHttpHandler } from '../../../member/frontend/client-http.ts'
 import { silentLimitLog } from '../../../common/log/testing/silent-limit-log.ts'
 import { Rechecks } from '../../../state-machine/auth/rechecks.ts'
@@ -112,8 +113,7 @@ export class V2World {
       v2,
       console: false,
       trustsCertificates: false,
-      hostWhitelist: [],
-      cors: [],
+      browsers: new BrowserGuard({ hostWhitelist: [], cors: [] }, () => []),
     }
     this.#server = createServer(
       { ServerResponse: NodeResponse as typeof ServerResponse },
