@@ -189,7 +189,7 @@ for (const listener of Object.keys(PATHS) as ListenerName[]) {
           assert.doesNotMatch(response.headers.join(), /access-control|set-cookie/i, path)
         }
         if (listener === 'peer') continue
-        assert.match(responses[0]!.body, /--cors/)
+        assert.match(responses[0].body, /--cors/)
         assert.equal(await overHttp2(port, path, headers), status, path)
       }
     })

@@ -1,6 +1,7 @@
 /** How a member serves the web console. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { request } from 'node:http'
 import { after, before, test } from 'node:test'
