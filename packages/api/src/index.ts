@@ -45,7 +45,7 @@ export {
   withoutUrlPasswords,
   withoutUserPassword,
 } from './redact.ts'
-export { gatewayMethods, services, UNARY_SUBPROTOCOL } from './services.ts'
+export { gatewayMethods, SAME_ORIGIN_HEADER, services, UNARY_SUBPROTOCOL } from './services.ts'
 export { OWN_VERSION } from './generated/version.ts'
 export {
   API_VERSION,
