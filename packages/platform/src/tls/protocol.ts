@@ -1,4 +1,4 @@
-/** TLS versions and cipher suites. The defaults are Go's, regardless of Node's version and flags. */
+/** TLS versions, cipher suites and key exchanges. The defaults are Go's, regardless of Node's version and flags. */
 import { constants } from 'node:crypto'
 import type { SecureContextOptions } from 'node:tls'
 
@@ -23,6 +23,21 @@ const SUITES_1_2 = [
 const SECURITY_LEVEL = 'bun' in process.versions ? [] : ['@SECLEVEL=1']
 
 /**
+ * OpenSSL's default key exchanges, plus Go's hybrids of ML-KEM and a NIST curve. A server picks from the first tier
+ * that the client supports, a client sends key shares for the groups with `*`, and `?` skips a group that is unavailable.
+ */
+const GROUPS = [
+  '?*X25519MLKEM768:?SecP256r1MLKEM768:?SecP384r1MLKEM1024',
+  '?*X25519:?secp256r1',
+  '?X448:?secp384r1:?secp521r1',
+  '?ffdhe2048:?ffdhe3072',
+].join('/')
+/** That syntax and ML-KEM need OpenSSL 3.5. The client also runs in Bun and Deno, which only claim to have OpenSSL. */
+const HAS_HYBRID_GROUPS =
+  !('bun' in process.versions || 'deno' in process.versions) &&
+  !/^(?:[0-2]|3\.[0-4])\./.test(process.versions.openssl)
+
+/**
  * @param serverKeyType for a listener, the `asymmetricKeyType` of its key
  * @throws Error if no handshake could succeed with these settings
  */
@@ -43,6 +58,7 @@ export function protocolOptions(protocol: TlsProtocol, serverKeyType?: string): 
     maxVersion,
     // OpenSSL requires a TLS 1.2 cipher list even when that version is disabled.
     ciphers: [...SUITES_1_3, ...(suites.length === 0 ? SUITES_1_2 : suites), ...SECURITY_LEVEL].join(':'),
+    ...(HAS_HYBRID_GROUPS && { ecdhCurve: GROUPS }),
     // Certificates are verified only after the first handshake, and renegotiation could replace them.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
   }
