@@ -66,11 +66,30 @@ function pemTextOf(file: Uint8Array): string | undefined {
   return text
 }
 
-/** The blocks of a PEM file, or undefined for DER. A truncated block has no body. @throws TextError */
-export function pemBlocksIn(file: Uint8Array): { label: string; body: string | undefined }[] | undefined {
+interface PemBlock {
+  readonly label: string
+  /** Undefined if the block is truncated. */
+  readonly body: string | undefined
+}
+
+/** The blocks of a PEM file, or undefined for DER. @throws TextError */
+export function pemBlocksIn(file: Uint8Array): PemBlock[] | undefined {
   const text = pemTextOf(file)
   if (text === undefined) return undefined
   return [...text.matchAll(BLOCK_OR_TEXT)].flatMap(([, label, body]) => (label ? { label, body } : []))
+}
+
+/** Other malformed blocks are skipped, as in etcd. Skipping a revocation list would admit the clients that it revokes. */
+function checkRevocationLists(file: Uint8Array, blocks: readonly PemBlock[]): void {
+  const lists = blocks.filter(({ label }) => label === 'X509 CRL')
+  if (lists.some(({ body }) => body === undefined))
+    throw new TlsFileError('a revocation list is truncated: it has no END line')
+  const text = pemTextOf(file)!
+  const endCount = text.match(/^[ \t]*-----END X509 CRL-----/gm)?.length ?? 0
+  const lastLine = text.slice(text.lastIndexOf('\n') + 1)
+  const isCutOff = lastLine !== '' && `${BEGIN}X509 CRL-----`.startsWith(lastLine)
+  if (endCount > lists.length || isCutOff)
+    throw new TlsFileError('a revocation list has a malformed BEGIN line')
 }
 
 /** Returns the DER encoding of each block of the wanted kind, at least one. @throws TlsFileError, TextError */
@@ -81,14 +100,11 @@ export function derIn(
   if (file.length === 0) throw new TlsFileError('the file is empty')
   const all = pemBlocksIn(file)
   if (all === undefined) return [Buffer.from(file)]
+  if (wanted === 'revocation list') checkRevocationLists(file, all)
   const blocks = all.flatMap(({ label, body }) => {
     const plain = label.replace(/^.*(?=PRIVATE KEY$)/, '')
     const content = contents[plain] ?? plain.toLowerCase()
-    if (body !== undefined) return { content, label, body }
-    // Other truncated blocks are skipped, as in etcd. Skipping this one would admit the clients that it revokes.
-    if (content === wanted && wanted === 'revocation list')
-      throw new TlsFileError('a revocation list is truncated: it has no END line')
-    return []
+    return body === undefined ? [] : { content, label, body }
   })
   const found = blocks.filter(({ content }) => content === wanted)
   if (found.length === 0) {
