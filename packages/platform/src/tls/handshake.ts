@@ -38,12 +38,19 @@ export function verifyHandshake(socket: TLSSocket, rules: HandshakeRules): Chain
     const isRoot = isSelfIssued(certificate) && cas.has(certificate)
     if (isRoot && !(sent ??= sentCertificates(socket)).some(({ bytes }) => bytes.equals(certificate.bytes)))
       continue
-    throw new CertificateError(
-      `transport: certificate serial ${certificate.serial.toString(16)} revoked`,
-      certificate,
-    )
+    throw new CertificateError(revokedText(certificate.serial), certificate)
   }
   return chain
+}
+
+/** etcd's error message. */
+export function revokedText(serial: bigint): string {
+  return `transport: certificate serial ${serial.toString(16)} revoked`
+}
+
+/** The serial numbers by which a CRL revokes a verified chain. A root's is left out: it may equal that of another leaf. */
+export function revocableSerials([leaf, ...issuers]: Chain): bigint[] {
+  return [leaf, ...issuers.filter((issuer) => !isSelfIssued(issuer))].map(({ serial }) => serial)
 }
 
 /** The issuers last sent with a leaf, cached because `sentCertificates` leaks memory on every call. */

@@ -5,6 +5,7 @@ import {
   type AllowedNames,
   type Certificate,
   CertificateError,
+  type Chain,
   type TrustedCas,
   canonicalIp,
   hostMismatch,
@@ -16,7 +17,6 @@ import {
 export interface ClientCertificateRules extends AllowedNames {
   /** The trusted CAs in PEM; undefined means the system CAs. */
   readonly ca: string | undefined
-  readonly revokedSerials: ReadonlySet<bigint>
   /** Whether the certificate's SANs, if it has any, must match the client's address. */
   readonly checksAddress: boolean
 }
@@ -31,13 +31,14 @@ const systemResolver: NameResolver = {
   lookup: (name, signal) => lookupHost(name, { signal }),
 }
 
-/** @param cas parsed from `rules.ca` @returns the chain's common names, leaf first @throws CertificateError */
+/** @param cas parsed from `rules.ca` @throws CertificateError */
 export async function verifyClient(
   socket: TLSSocket,
   rules: ClientCertificateRules,
   cas: TrustedCas,
-): Promise<readonly string[]> {
-  const chain = verifyHandshake(socket, { cas, role: 'client', revokedSerials: rules.revokedSerials })
+  revokedSerials: ReadonlySet<bigint>,
+): Promise<Chain> {
+  const chain = verifyHandshake(socket, { cas, role: 'client', revokedSerials })
   const [leaf] = chain
   verifyAllowedName(leaf, rules)
   if (rules.checksAddress) {
@@ -51,7 +52,7 @@ export async function verifyClient(
     )
     if (mismatch !== undefined) throw new CertificateError(mismatch, leaf)
   }
-  return chain.map(({ subject }) => subject.commonName)
+  return chain
 }
 
 /**

@@ -4,7 +4,8 @@ import { type Barrier, type Network, systemNetwork } from '@etcd-ts/platform'
 import { type EndpointUrl, isSecure, isUnix, socketPath, withHost } from '../../common/config/index.ts'
 import { bind } from './bind.ts'
 import type { ConnectionLimit } from './connection-limit.ts'
-import { type CurrentTls, type RejectedClient, TlsGate, type TlsOutcome } from './tls-gate.ts'
+import type { CurrentTls } from './tls.ts'
+import { type RejectedClient, TlsGate, type TlsOutcome } from './tls-gate.ts'
 
 /** Idle time before the first TCP keepalive probe. */
 export const KEEPALIVE_MS = 30_000

@@ -2,11 +2,12 @@ import type { Socket } from 'node:net'
 import { type Server, type TLSSocket, createServer } from 'node:tls'
 import { messageOf, systemClock } from '@etcd-ts/platform'
 import { destroyWhenReset, isReset, underlyingSocket } from '@etcd-ts/platform/sockets'
-import { CertificateError, TrustedCas } from '@etcd-ts/platform/tls'
+import { CertificateError, TrustedCas, revocableSerials, revokedText } from '@etcd-ts/platform/tls'
 import { setVerifiedNames } from '../../state-machine/auth/common-name.ts'
 import { BAD_CERTIFICATE_HEADER, peerErrorText } from '../peer/dial-error.ts'
 import { verifyClient } from './client-certificate.ts'
-import type { ListenerTls } from './tls.ts'
+import { Revocations } from './revocations.ts'
+import type { CurrentTls, ListenerTls } from './tls.ts'
 
 /** How long a rejected client gets to read the rejection, and one that has disconnected to reset the connection. */
 const REJECTION_TIMEOUT_MS = 1000
@@ -31,11 +32,6 @@ const HTTP2_REJECTION = Buffer.concat([
   Buffer.from('bad certificate'),
 ])
 
-/** The current TLS settings of a listener. Read for each new connection, so that certificates can rotate. */
-export interface CurrentTls {
-  readonly current: ListenerTls
-}
-
 export interface TlsOutcome {
   accepted(socket: TLSSocket): void
   /** @param error worded as in Go */
@@ -53,6 +49,7 @@ export class TlsGate {
   readonly #server: Server
   readonly #tls: CurrentTls
   readonly #outcome: TlsOutcome
+  readonly #revocations: Revocations | undefined
   #used: ListenerTls
   /** The CAs of `#used`, parsed on first use. */
   #cas: TrustedCas | undefined
@@ -64,6 +61,8 @@ export class TlsGate {
     this.#tls = tls
     this.#outcome = outcome
     this.#used = tls.current
+    this.#revocations =
+      tls.crl && new Revocations(tls.crl, (socket, serial) => outcome.rejected(revokedText(serial), socket))
     const server = createServer({ handshakeTimeout: HANDSHAKE_TIMEOUT_MS, ...this.#used.options })
     // No other event passes a socket during its handshake. In TLS 1.3, the first keys are those that encrypt the certificate.
     server.on('keylog', (_, socket) => this.#reportIfAbandoned(socket))
@@ -156,7 +155,12 @@ export class TlsGate {
     if (rules === undefined) return undefined
     try {
       this.#cas ??= TrustedCas.of(rules.ca)
-      setVerifiedNames(socket, await verifyClient(socket, rules, this.#cas))
+      const chain = await verifyClient(socket, rules, this.#cas, this.#revocations?.refresh() ?? new Set())
+      setVerifiedNames(
+        socket,
+        chain.map(({ subject }) => subject.commonName),
+      )
+      this.#revocations?.track(socket, revocableSerials(chain))
       return undefined
     } catch (error) {
       const subject = error instanceof CertificateError ? error.subject : undefined

@@ -4,7 +4,7 @@ import type { Logger } from '../../common/log/index.ts'
 import { type CertificateFile, TlsFiles } from './tls-files.ts'
 
 /** Settings derived from TLS files. If a changed file is invalid, the last valid settings stay in use. */
-export class LiveSettings<Settings> {
+class LiveSettings<Settings> {
   readonly #disk: Pick<Disk, 'readFile'>
   readonly #logger: Logger
   readonly #load: (files: TlsFiles) => Settings
@@ -41,9 +41,7 @@ export class LiveSettings<Settings> {
       return
     }
     this.#used = this.#seen
-    this.#logger.info('new connections use the new TLS files', {
-      files: this.certificateFiles.map(({ path }) => path),
-    })
+    this.#logger.info('new connections use the new TLS files', { files: this.#used.paths })
   }
 }
 
