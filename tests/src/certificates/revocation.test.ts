@@ -33,7 +33,7 @@ async function openWatch(scope: Scope, endpoint: string, identity: Identity) {
   freeAfter(scope, () => client.close())
   const created = Promise.withResolvers<unknown>()
   const watch = client.open(WatchService.Watch, created.resolve)
-  watch.send({ createRequest: { key: Buffer.from('a') } })
+  watch.send({ requestUnion: { case: 'createRequest', value: { key: Buffer.from('a') } } })
   await created.promise
   return watch
 }
@@ -60,8 +60,12 @@ void describe('a new CRL', { concurrency: 2, timeout: 120_000 }, () => {
       t,
       [server],
       [
-        ...[`--cacert=${ca.file}`, `--cert=${certFile}`, `--key=${keyFile}`],
-        ...[`--trusted-ca-file=${ca.file}`, `--cert-file=${own.certFile}`, `--key-file=${own.keyFile}`],
+        `--cacert=${ca.file}`,
+        `--cert=${certFile}`,
+        `--key=${keyFile}`,
+        `--trusted-ca-file=${ca.file}`,
+        `--cert-file=${own.certFile}`,
+        `--key-file=${own.keyFile}`,
         `--client-crl-file=${ca.crlFile}`,
       ],
     )

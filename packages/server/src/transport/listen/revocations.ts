@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { type Timer, systemClock } from '@etcd-ts/platform'
+import { systemClock } from '@etcd-ts/platform'
 
 /** Polling, because file events miss the symbolic links with which Kubernetes replaces a secret. */
 const CHECK_INTERVAL_MS = 1000
@@ -16,8 +16,7 @@ export class Revocations {
   readonly #serialsByConnection = new Map<Socket, readonly bigint[]>()
   /** No tracked connection has one of these serial numbers. */
   #revoked: ReadonlySet<bigint> = new Set()
-  /** Set while there are connections. */
-  #timer: Timer | undefined
+  #isPolling = false
 
   /** @param onRevoked called just before a connection is closed */
   constructor(crl: CurrentCrl, onRevoked: (socket: Socket, serial: bigint) => void) {
@@ -41,15 +40,16 @@ export class Revocations {
     if (socket.destroyed) return
     this.#serialsByConnection.set(socket, serials)
     socket.once('close', () => this.#serialsByConnection.delete(socket))
-    this.#timer ??= this.#pollLater()
+    if (!this.#isPolling) this.#poll()
   }
 
-  #pollLater(): Timer {
-    return systemClock.setTimer(CHECK_INTERVAL_MS, () => {
-      this.#timer = undefined
-      if (this.#serialsByConnection.size === 0) return
+  /** Polls for as long as there are connections. The timer does not keep the process alive. */
+  #poll(): void {
+    this.#isPolling = this.#serialsByConnection.size > 0
+    if (!this.#isPolling) return
+    systemClock.setTimer(CHECK_INTERVAL_MS, () => {
       this.refresh()
-      this.#timer = this.#pollLater()
+      this.#poll()
     })
   }
 
