@@ -13,6 +13,7 @@ import { silentLogger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import { Downgrades } from '../../consensus/membership/downgrade.ts'
 import { LeaderTransfer } from '../../consensus/membership/leader-transfer.ts'
+import { noTls } from '../../common/config/index.ts'
 import { Reconfiguration } from '../../consensus/membership/reconfiguration.ts'
 import { sampleCluster, sampleMember } from '../../consensus/membership/testing/sample-cluster.ts'
 import { SteppingClock } from '../../consensus/membership/testing/stepping-clock.ts'
@@ -70,6 +71,9 @@ function services(cluster: Cluster): Map<string, Method> {
     metrics: createMetrics({ extensive: false }),
     config: {
       strictReconfigCheck: true,
+      listenClientUrls: [],
+      clientTls: noTls,
+      peerTls: noTls,
       maxLearners: 1,
       downgradeCheckIntervalMs: 0,
       quotaBackendBytes: 1000,

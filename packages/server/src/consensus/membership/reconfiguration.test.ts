@@ -10,6 +10,8 @@ import { silentLogger } from '../../common/log/index.ts'
 import { createMetrics } from '../../common/metrics/index.ts'
 import { peerEndpoints } from '../../transport/peer/endpoints.ts'
 import { systemPeerHttp } from '../../transport/peer/system-peer-http.ts'
+import { noTls, parseUrl } from '../../common/config/index.ts'
+import type { SecretsConfig } from './peer-secrets.ts'
 import type { Cluster } from './cluster.ts'
 import { Reconfiguration, type ReconfigurationParts } from './reconfiguration.ts'
 import { sampleCluster, sampleMember } from './testing/sample-cluster.ts'
@@ -29,6 +31,7 @@ interface WorldOptions {
   readonly memberId?: bigint
   readonly isStrict?: boolean
   readonly hasAuth?: boolean
+  readonly secrets?: Partial<SecretsConfig>
   readonly hasEtcd?: boolean
   readonly loop?: Loop
   readonly tasks?: ReconfigurationParts['tasks']
@@ -51,7 +54,14 @@ function world(cluster: Cluster, options: WorldOptions = {}): World {
     logger: silentLogger,
     metrics,
     peerHttp: options.peerHttp ?? { request: () => assert.fail('nobody is to be asked') },
-    config: { strictReconfigCheck: options.isStrict ?? true, maxLearners: 2 },
+    config: {
+      strictReconfigCheck: options.isStrict ?? true,
+      maxLearners: 2,
+      listenClientUrls: [],
+      clientTls: noTls,
+      peerTls: noTls,
+      ...options.secrets,
+    },
     peerReleases: { releaseOf: () => ({ version: '3.7.4', isEtcdTs: options.hasEtcd !== true }) },
     requestTimeoutMs: 7000,
     tasks: options.tasks ?? { isStopped: false },
@@ -450,3 +460,47 @@ void test('a promotion that waits for a leader ends when the member stops', asyn
   tasks.isStopped = true
   await assert.rejects(promotion, { reason: 'stopped' })
 })
+
+const OWN_TLS = { listenClientUrls: [parseUrl('https://m1:2379')] }
+const AUTO_TLS = { ...noTls, auto: true }
+
+for (const [name, secrets, clientUrl, peerUrl, isForwarded] of [
+  ['nothing has TLS', {}, 'http://m2:2379', 'http://m2:2380', true],
+  ['only its own clients have TLS', OWN_TLS, 'http://m2:2379', 'http://m2:2380', false],
+  ["only the leader's clients have TLS", {}, 'https://m2:2379', 'http://m2:2380', false],
+  ['clients and peers have TLS', OWN_TLS, 'https://m2:2379', 'https://m2:2380', true],
+  [
+    'only peers have auto TLS',
+    { ...OWN_TLS, peerTls: AUTO_TLS },
+    'https://m2:2379',
+    'https://m2:2380',
+    false,
+  ],
+  [
+    'both have auto TLS',
+    { ...OWN_TLS, clientTls: AUTO_TLS, peerTls: AUTO_TLS },
+    'https://m2:2379',
+    'https://m2:2380',
+    true,
+  ],
+] as const)
+  void test(`a follower ${isForwarded ? 'forwards the' : 'forwards no'} token if ${name}`, async () => {
+    const cluster = sampleCluster(
+      sampleMember(1n),
+      sampleMember(2n, { clientUrls: [clientUrl], peerUrls: [peerUrl] }),
+    )
+    const tokens: unknown[] = []
+    const { reconfiguration } = world(cluster, {
+      secrets,
+      hasAuth: true,
+      loop: { ...leading(cluster), leader: 2n, isLeader: false },
+      peerHttp: {
+        request: ({ headers }) => {
+          tokens.push(headers?.['Authorization'])
+          return Promise.resolve({ status: 500, headers: {}, body: Buffer.of() })
+        },
+      },
+    })
+    await assert.rejects(reconfiguration.promote(3n, 'token'), { reason: 'notLeader' })
+    assert.deepEqual(tokens, [isForwarded ? 'token' : undefined])
+  })

@@ -22,6 +22,7 @@ import { limitedLearnerJson } from './learner-limit.ts'
 import { type PeerHttp, type PeerResponse, addressedTo } from './peer-http.ts'
 import { type PeerReleases, includesEtcd } from './peer-releases.ts'
 import { type Presence, type QuorumChange, type QuorumRisk, quorumRisk } from './quorum-risk.ts'
+import { type SecretsConfig, isTlsUrl, peerProtectsSecrets } from './peer-secrets.ts'
 
 export interface ReconfigurationParts {
   readonly memberId: bigint
@@ -40,7 +41,7 @@ export interface ReconfigurationParts {
   readonly logger: Logger
   readonly metrics: Counters
   /** With the strict check, a change that would cause a loss of quorum is rejected. */
-  readonly config: Pick<ServerConfig, 'strictReconfigCheck' | 'maxLearners'>
+  readonly config: Pick<ServerConfig, 'strictReconfigCheck' | 'maxLearners'> & SecretsConfig
   readonly requestTimeoutMs: number
 }
 
@@ -175,7 +176,7 @@ export class Reconfiguration {
    * Promotes a learner to a voter. Only the leader knows the learner's progress, so other members forward the
    * request.
    *
-   * @param token the client's auth token, which an etcd leader requires
+   * @param token the client's auth token, which an etcd leader requires. It is forwarded only where `peerProtectsSecrets`.
    * @throws ApiError `memberNotFound`, `memberNotLearner`, `learnerNotReady`, `memberNotEnoughStarted`,
    *   `timeoutWaitAppliedIndex`, `timeout`; `notLeader` if the client must send the request to the leader itself
    */
@@ -212,21 +213,23 @@ export class Reconfiguration {
 
   /** Forwards the request to the leader, trying its URLs in order, until it responds or the request times out. */
   async #forwardPromotion(id: bigint, token: string | undefined): Promise<readonly Member[]> {
-    const { authStore, clock, cluster, loop, memberId, peerHttp, requestTimeoutMs, tasks } = this.#parts
+    const { authStore, clock, cluster, config, loop, memberId, peerHttp, requestTimeoutMs, tasks } =
+      this.#parts
     const common = {
       'X-Server-From': hexId(memberId),
       'X-Etcd-Cluster-ID': hexId(cluster.id),
-      ...(token === undefined ? {} : { Authorization: token }),
     }
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs
     const leftMs = (): number => deadlineMs - clock.monotonicMs()
     while (leftMs() > 0) {
       if (tasks.isStopped) throw new ApiError('stopped')
-      const peerUrls = cluster.member(loop.leader)?.peerUrls ?? []
+      const { peerUrls = [], clientUrls } = cluster.member(loop.leader) ?? {}
       // A follower at the leader's address would forward the request again, without end.
-      const headers = { ...common, ...addressedTo(loop.leader) }
+      const addressed = { ...common, ...addressedTo(loop.leader) }
       for (const peerUrl of peerUrls) {
         if (leftMs() <= 0) break
+        const sendsToken = token !== undefined && peerProtectsSecrets(config, isTlsUrl(peerUrl), clientUrls)
+        const headers = { ...addressed, ...(sendsToken && { Authorization: token }) }
         try {
           const url = `${peerUrl}/members/promote/${id}`
           const response = await peerHttp.request({ url, method: 'POST', headers, timeoutMs: leftMs() })

@@ -5,6 +5,7 @@ import { MetadataList } from '@etcd-ts/grpc'
 import { messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../../common/config/index.ts'
 import { CLUSTER_METADATA } from '../../api/rpc/cluster.ts'
+import { type SecretsConfig, isTlsUrl, peerProtectsSecrets } from '../../consensus/membership/peer-secrets.ts'
 import type { AutoPorts, Connection } from './auto-ports.ts'
 
 const { AuthService, ClusterService } = etcdserverpb
@@ -12,8 +13,11 @@ const TIMEOUT_MS = 5000
 
 export const RECOVER_ADVICE =
   'if a majority of the members has lost its data, stop all and run "etcdutl recover", with any --wal-dir (docs/operations/recovery.md), or restart all with --restore-from=members and their cluster-id as --replace-cluster'
-const TLS_ADVICE =
-  'a TLS handshake failed: for client URLs, check --trusted-ca-file and --client-cert-file (default: --cert-file)'
+const CLIENT_FLAGS =
+  'check --trusted-ca-file and --client-cert-file (default: --cert-file), or SSL_CERT_FILE if clients need no certificate'
+const TLS_ADVICE = `a TLS handshake failed: for client URLs, ${CLIENT_FLAGS}`
+/** Why a peer URL cannot be used. Both ends say it, so that the log of an older member has the advice too. */
+export const WEAK_PEER_URL = `this peer URL is less protected than the client URLs, so a member must join through those: ${CLIENT_FLAGS}`
 
 const NEEDS_TOKEN = new Set<ErrorReason | undefined>([
   'userEmpty',
@@ -42,71 +46,89 @@ export interface Contact {
 interface Endpoint {
   readonly url: string
   readonly connection: Connection
+  /** Why the password must not be sent there. Undefined if it may. */
+  readonly weakness: string | undefined
   clusterId: bigint
   token: string | undefined
 }
 
 class DeniedError extends Error {}
 
-type Credentials = Pick<ServerConfig, 'joinUser' | 'joinPassword'>
+type JoinConfig = Pick<ServerConfig, 'joinUser' | 'joinPassword'> & SecretsConfig
+type UrlKind = 'peer' | 'client'
 
 export class MembershipClient {
-  readonly #credentials: Credentials
+  readonly #config: JoinConfig
   readonly #ports: Pick<AutoPorts, 'connect'>
   readonly #endpoints = new Map<string, Endpoint>()
 
-  constructor(credentials: Credentials, ports: Pick<AutoPorts, 'connect'>) {
-    this.#credentials = credentials
+  constructor(config: JoinConfig, ports: Pick<AutoPorts, 'connect'>) {
+    this.#config = config
     this.#ports = ports
   }
 
   /**
-   * Finds one of `members` that has a quorum. etcd-ts serves gRPC on its peer URLs, and etcd 3.6 and later only on the
-   * client URLs.
+   * Finds one of `members` that has a quorum. Tries the peer URLs first, and then the client URLs: etcd 3.6 and later serve
+   * gRPC only there, and so does etcd-ts if its peer URLs are less protected.
    *
    * @throws Error that says what to do
    */
   async contact(clusterId: bigint, members: readonly Member[]): Promise<Contact> {
     const errors: unknown[] = []
     for (const kind of ['peer', 'client'] as const) {
-      const urls = new Set(members.flatMap((member) => member[`${kind}Urls`]))
+      const urls = new Map(members.flatMap((member) => member[`${kind}Urls`].map((url) => [url, member])))
       try {
-        return await Promise.any([...urls].map((url) => this.#contactAt(clusterId, url, kind)))
+        return await Promise.any(
+          [...urls].map(([url, member]) => this.#contactAt(this.#endpointOf(clusterId, member, url, kind))),
+        )
       } catch (error) {
         errors.push(...((error as AggregateError).errors as unknown[]))
       }
-      const denied = errors.find((error) => error instanceof DeniedError)
-      if (denied !== undefined) throw denied
     }
+    const denied = errors.find((error) => error instanceof DeniedError)
+    if (denied !== undefined) throw denied
     const causes = errors.map(messageOf).join('; ')
-    const advice = /\b(tls|x509): /.test(causes) ? `${TLS_ADVICE}; only ${RECOVER_ADVICE}` : RECOVER_ADVICE
-    throw new Error(`no member with a quorum responds; ${advice}: ${causes}`)
+    throw new Error(`no member with a quorum responds; ${adviceOn(causes)}: ${causes}`)
   }
 
-  async #contactAt(clusterId: bigint, url: string, kind: 'peer' | 'client'): Promise<Contact> {
+  #endpointOf(clusterId: bigint, member: Member, url: string, kind: UrlKind): Endpoint {
     const endpoint = this.#endpoints.get(url) ?? {
       url,
       connection: this.#ports.connect(url, kind),
+      weakness: this.#weaknessOf(member, url, kind),
       clusterId,
       token: undefined,
     }
     endpoint.clusterId = clusterId
     this.#endpoints.set(url, endpoint)
-    const call: Contact['call'] = (method, request) => this.#call(endpoint, method, request)
-    const { members } = await call(ClusterService.MemberList, { linearizable: true })
-    return { clusterId, members, call }
+    return endpoint
   }
 
-  /** The password is sent only to a member that has asked for a user. */
+  #weaknessOf({ clientUrls }: Member, url: string, kind: UrlKind): string | undefined {
+    if (kind === 'peer')
+      return peerProtectsSecrets(this.#config, isTlsUrl(url), clientUrls) ? undefined : WEAK_PEER_URL
+    return isTlsUrl(url) || !clientUrls.some(isTlsUrl)
+      ? undefined
+      : 'the password goes only to its https client URLs'
+  }
+
+  async #contactAt(endpoint: Endpoint): Promise<Contact> {
+    const call: Contact['call'] = (method, request) => this.#call(endpoint, method, request)
+    const { members } = await call(ClusterService.MemberList, { linearizable: true })
+    return { clusterId: endpoint.clusterId, members, call }
+  }
+
+  /** The password is sent only to a member that has asked for a user, and as well protected as a client would send it. */
   async #call<Init, Response>(
     endpoint: Endpoint,
     method: Rpc<Init, Response>,
     request: Init,
   ): Promise<Response> {
-    const { joinUser: name, joinPassword: password } = this.#credentials
+    const { joinUser: name, joinPassword: password } = this.#config
     try {
       return await send(endpoint, method, request).catch(async (error: unknown) => {
         if (password === '' || !NEEDS_TOKEN.has(errorReason(messageOf(error)))) throw error
+        if (endpoint.weakness !== undefined) throw new Error(endpoint.weakness)
         endpoint.token = undefined
         endpoint.token = (await send(endpoint, AuthService.Authenticate, { name, password })).token
         return send(endpoint, method, request)
@@ -129,6 +151,12 @@ export class MembershipClient {
     for (const { connection } of this.#endpoints.values()) connection.close()
     this.#endpoints.clear()
   }
+}
+
+function adviceOn(causes: string): string {
+  if (/\b(tls|x509): |bad certificate/.test(causes)) return `${TLS_ADVICE}; only ${RECOVER_ADVICE}`
+  if (!causes.includes(WEAK_PEER_URL)) return RECOVER_ADVICE
+  return `make the others' --advertise-client-urls reachable from here, or use peer TLS; only ${RECOVER_ADVICE}`
 }
 
 async function send<Init, Response>(

@@ -6,6 +6,7 @@ import { ApiError } from '@etcd-ts/api'
 import type { Member } from '@etcd-ts/data-dir'
 import { unusedParts } from './testing/unused-parts.ts'
 import { silentLogger } from '../../common/log/index.ts'
+import { noTls } from '../../common/config/index.ts'
 import { Reconfiguration } from '../../consensus/membership/reconfiguration.ts'
 import { sampleCluster, sampleMember } from '../../consensus/membership/testing/sample-cluster.ts'
 import { SteppingClock } from '../../consensus/membership/testing/stepping-clock.ts'
@@ -44,7 +45,13 @@ async function serve(
     logger: silentLogger,
     metrics: createMetrics({ extensive: false }),
     peerHttp: { request: () => assert.fail('nobody is to be asked') },
-    config: { strictReconfigCheck: false, maxLearners: 1 },
+    config: {
+      strictReconfigCheck: false,
+      maxLearners: 1,
+      listenClientUrls: [],
+      clientTls: noTls,
+      peerTls: noTls,
+    },
     peerReleases: { releaseOf: () => undefined },
     requestTimeoutMs: 7000,
     tasks: { isStopped: false },
