@@ -97,17 +97,22 @@ export interface AllowedNames {
   readonly allowedHostnames: readonly string[]
 }
 
-export function verifyAllowedName(certificate: Certificate, allowed: AllowedNames): void {
+export function hasAllowedName({ subject, altNames }: Certificate, allowed: AllowedNames): boolean {
   const { allowedCommonNames, allowedHostnames } = allowed
-  const reject = (what: string, names: readonly string[]): never => {
-    const cause = `client certificate authentication failed: the allowed ${what} are ${names.join(', ')}`
-    throw new CertificateError(cause, certificate)
-  }
-  if (allowedCommonNames.length > 0 && !allowedCommonNames.includes(certificate.subject.commonName))
-    reject('common names', allowedCommonNames)
-  const isMissing = (host: string): boolean => hostMismatch(certificate.altNames, host) !== undefined
-  if (allowedHostnames.length > 0 && allowedHostnames.every(isMissing))
-    reject('subject alternative names', allowedHostnames)
+  const isMissing = (host: string): boolean => hostMismatch(altNames, host) !== undefined
+  if (allowedCommonNames.length > 0 && !allowedCommonNames.includes(subject.commonName)) return false
+  return allowedHostnames.length === 0 || !allowedHostnames.every(isMissing)
+}
+
+/** @throws CertificateError unless `hasAllowedName` */
+export function verifyAllowedName(certificate: Certificate, allowed: AllowedNames): void {
+  if (hasAllowedName(certificate, allowed)) return
+  const { allowedCommonNames, allowedHostnames } = allowed
+  const names =
+    allowedCommonNames.length > 0
+      ? `common names are ${allowedCommonNames.join(', ')}`
+      : `subject alternative names are ${allowedHostnames.join(', ')}`
+  throw new CertificateError(`client certificate authentication failed: the allowed ${names}`, certificate)
 }
 
 /** @throws CertificateError unless the certificate is valid for a host name or IP address */

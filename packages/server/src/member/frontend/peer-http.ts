@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ApiError, hexId, parseHexId } from '@etcd-ts/api'
+import { MetadataList } from '@etcd-ts/grpc'
 import { peerRoutes, routeOf } from '../../state-machine/auth/access-table.ts'
-import { httpRequester } from '../../state-machine/auth/http-requester.ts'
 import { cancelOnHalfClose, sendError, sendNotFound, targetOf } from '../../api/http/responses.ts'
 import type { Member } from '../member.ts'
 
@@ -13,9 +13,12 @@ export function peerHttpHandler(
     if (!member.handlePeerRequest(request, response)) sendNotFound(response)
   }
   const serveRoot = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
-    const { headers, socket } = request
+    // Only a token, which is what etcd forwards. A password or a certificate would bypass the checks of the client port.
+    const { authorization } = request.headers
+    const call = { metadata: MetadataList.from(authorization ? { authorization } : {}), socket: undefined }
     try {
-      parts.authStore.checkRoot(await httpRequester(parts, { authorization: headers.authorization, socket }))
+      await parts.requesters.resolveToken(call)
+      parts.authStore.checkRoot(parts.requesters.of(call))
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
       // As in etcd. A member that forwarded a promotion interprets 500 as "the client must send it to the leader".

@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events'
+import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { lookupHost, lookupNames } from '@etcd-ts/platform/dns'
 import {
@@ -19,6 +20,8 @@ export interface ClientCertificateRules extends AllowedNames {
   readonly ca: string | undefined
   /** Whether the certificate's SANs, if it has any, must match the client's address. */
   readonly checksAddress: boolean
+  /** Whether `verifiedChainOf` knows the listener's connections. A chain takes several kilobytes. */
+  readonly keepsChain: boolean
 }
 
 export interface NameResolver {
@@ -29,6 +32,13 @@ export interface NameResolver {
 const systemResolver: NameResolver = {
   reverse: lookupNames,
   lookup: (name, signal) => lookupHost(name, { signal }),
+}
+
+const chains = new WeakMap<Socket, Chain>()
+
+/** The chain that `verifyClient` has accepted, if its rules said to keep it. */
+export function verifiedChainOf(socket: Socket): Chain | undefined {
+  return chains.get(socket)
 }
 
 /** @param cas parsed from `rules.ca` @throws CertificateError */
@@ -52,6 +62,7 @@ export async function verifyClient(
     )
     if (mismatch !== undefined) throw new CertificateError(mismatch, leaf)
   }
+  if (rules.keepsChain) chains.set(socket, chain)
   return chain
 }
 

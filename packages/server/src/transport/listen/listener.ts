@@ -35,10 +35,12 @@ export interface ListenerOptions {
 export class Listener {
   readonly url: EndpointUrl
   readonly alsoTls: boolean
+  /** Undefined if it accepts no TLS. */
+  readonly tls: CurrentTls | undefined
   readonly network: Network
   /** One server per address of the URL's host, all on the same port. */
   #servers: readonly Server[] = []
-  readonly #tls: TlsGate | undefined
+  readonly #gate: TlsGate | undefined
   /** Called when a connection fails TLS, with Go's error message, or exceeds the connection limit. */
   onRejected: (error: string, client: RejectedClient) => void = () => undefined
   /** Called for every incoming connection, before it is accepted or rejected. */
@@ -61,7 +63,8 @@ export class Listener {
       accepted: (socket) => this.#accept(socket),
       rejected: (error, client) => this.onRejected(error, client),
     }
-    if (tls !== undefined && (isSecure(url) || alsoTls)) this.#tls = new TlsGate(tls, outcome)
+    this.tls = isSecure(url) || alsoTls ? tls : undefined
+    this.#gate = this.tls && new TlsGate(this.tls, outcome)
   }
 
   /**
@@ -89,7 +92,7 @@ export class Listener {
   /** Performs the TLS handshake on a raw connection, then serves the decrypted stream. */
   startTls(socket: Socket): void {
     this.budget?.accountOf(socket).charge(TLS_BYTES)
-    this.#behindBarrier(socket, () => this.#tls?.take(socket))
+    this.#behindBarrier(socket, () => this.#gate?.take(socket))
   }
 
   #behindBarrier(socket: Socket, work: () => void): void {
