@@ -126,7 +126,7 @@ export class Frontend {
   }
 
   #openServers(member: Member): void {
-    const servers = (this.#servers = new MemberServers(member, this.#parts))
+    const servers = (this.#servers = new MemberServers(member, this.#listeners, this.#parts))
     for (const [kind, listener] of eachListener(this.#listeners)) {
       if (kind === 'peer') listener.serve((socket) => servers.handle(kind, listener, this.#track(socket)))
       else listener.budget = member.parts.budget

@@ -24,6 +24,7 @@ import { classOf } from '../../api/rpc/method-table.ts'
 import { statusOf } from '../../api/rpc/respond.ts'
 import type { V2Gate } from '../../api/v2/v2-gate.ts'
 import { V2Http, V2_KEYS } from '../../api/v2/v2-http.ts'
+import { joinServices } from './join-services.ts'
 import type { Listeners } from './listeners.ts'
 import { peerHttpHandler } from './peer-http.ts'
 import type { ProbeServerParts } from './probe-server.ts'
@@ -51,11 +52,11 @@ export class MemberServers {
   #gateway: JsonGateway | undefined
   #v2Gate: V2Gate | undefined
 
-  constructor(member: Member, parts: Pick<ProbeServerParts, 'metrics' | 'report'>) {
+  constructor(member: Member, listeners: Listeners, parts: Pick<ProbeServerParts, 'metrics' | 'report'>) {
     this.#member = member
     this.#metrics = parts.metrics
     this.#describePhase = () => parts.report().describe()
-    this.#peerGrpc = grpcServer(member.services, member)
+    this.#peerGrpc = grpcServer(joinServices(member, listeners.client), member)
     this.#peerServer = createHttpServer(peerHttpHandler(member), { barrier: member.parts.barrier })
     const handle = (socket: Socket): void => (this.#servesClients ? this.#peerGrpc : NO_HTTP2).handle(socket)
     this.#protocols = { peer: [{ handle }, (socket) => serveByNode(this.#peerServer, socket)] }
