@@ -9,9 +9,10 @@
  *
  * - `openV2`: the v2 API is open (see `v2/v2-gate.ts`).
  * - `openV2OrUser`: the v2 API is open, or the request has v3 credentials.
+ * - `openV2OrSetup`: the v2 API is open, its own authentication is enabled, or the request is from v3's root.
  * - `root`: a v3 user with the root role.
  */
-export type V2Need = 'openV2' | 'openV2OrUser' | 'root'
+export type V2Need = 'openV2' | 'openV2OrUser' | 'openV2OrSetup' | 'root'
 
 /** A route matches its path and every path below it. */
 interface Route {
@@ -38,7 +39,7 @@ export const clientRoutes: readonly ClientRoute[] = [
   { path: '/v2/keys', servedBy: 'v2', read: 'openV2', write: 'openV2' },
   { path: '/v3', servedBy: 'gateway', needs: 'rowOfMethod' },
   { path: '/v3beta', servedBy: 'gateway', needs: 'rowOfMethod' },
-  { path: '/v2/auth', servedBy: 'v2', read: 'openV2', write: 'openV2' },
+  { path: '/v2/auth', servedBy: 'v2', read: 'openV2OrSetup', write: 'openV2OrSetup' },
   { path: '/v2/members', servedBy: 'v2', read: 'openV2OrUser', write: 'root' },
   { path: '/v2/machines', servedBy: 'v2', read: 'openV2OrUser', write: 'root' },
   { path: '/v2/stats', servedBy: 'v2', read: 'openV2OrUser', write: 'root' },
@@ -55,7 +56,7 @@ export const clientRoutes: readonly ClientRoute[] = [
 export interface PeerRoute extends Route {
   /**
    * - `peerPort`: any connection. The peer protocol has no users; peer TLS controls who can connect.
-   * - `rootOrMember`: root credentials, or the headers with which members identify themselves in Raft requests.
+   * - `rootOrMember`: root's token, or the headers with which members identify themselves in Raft requests.
    */
   readonly needs: 'peerPort' | 'rootOrMember'
 }
