@@ -170,11 +170,12 @@ export class V2Store {
 
   /** Leaves the calls of `fileAt` and `namesIn` during `read` out of the statistics, for reads that etcd does not make. */
   uncounted<Result>(read: () => Result): Result {
+    const wasCounting = this.#isCounting
     this.#isCounting = false
     try {
       return read()
     } finally {
-      this.#isCounting = true
+      this.#isCounting = wasCounting
     }
   }
 

@@ -11,13 +11,17 @@ import {
   type Scope,
   ServerProcess,
   eventually,
+  findEtcd,
   freeAfter,
   makeTempDir,
+  ourServer,
   reservePort,
+  skipWithout,
 } from '@etcd-ts/testkit'
 import { QUICK_PASSWORDS, addUser, enableAuth, signIn } from './users.ts'
 
 const { AuthService, ClusterService } = etcdserverpb
+const etcd34 = findEtcd('3.4')
 const WARNING = /v3 authentication does not protect the v2 API/
 
 const basic = (name: string, password = name): string => `Basic ${btoa(`${name}:${password}`)}`
@@ -80,8 +84,57 @@ void test('an unused v2 API is closed, and only root changes members through it'
   assert.match(await send(`${url}/v2/keys/a?value=b`, 'PUT'), /^201 /)
 })
 
-void test('a v2 store that is in use stays open, with a warning until it is protected', async (t) => {
-  const server = await ServerProcess.start(t, { flags: [QUICK_PASSWORDS] })
+void test('a v2 store that is in use is closed, until root has protected it', async (t) => {
+  const { clientUrl: url, endpoint } = await ServerProcess.start(t, { flags: [QUICK_PASSWORDS] })
+  const grpc = connect(t, endpoint)
+  await send(`${url}/v2/keys/a?value=b`, 'PUT')
+  await addUser(grpc, 'alice')
+  await enableAuth(grpc)
+  const [v2Root, alice] = [basic('root', 'v2'), await signIn(grpc, 'alice')]
+  const assertClosed = async (): Promise<void> => {
+    assert.equal(await stateOf(url), 'closed')
+    for (const who of ['', alice, grpc.token, v2Root])
+      for (const method of ['GET', 'PUT', 'DELETE'])
+        assert.match(await send(`${url}/v2/keys/a`, method, who), /^401 .*role guest.*--enable-v2/)
+  }
+  for (const [method, path, who, body] of [
+    ['PUT', 'users/root', grpc.token, { user: 'root', password: 'v2' }],
+    ['PUT', 'enable', grpc.token],
+    ['DELETE', 'roles/guest', v2Root],
+  ] as const) {
+    await assertClosed()
+    for (const other of ['', alice, basic('alice')])
+      assert.match(await send(`${url}/v2/auth/${path}`, method, other, body), /^401 /)
+    assert.match(await send(`${url}/v2/auth/${path}`, method, who, body), /^20[01] /)
+  }
+  assert.equal(await stateOf(url), 'protected')
+  assert.match(await send(`${url}/v2/keys/a`), /^401 /)
+  assert.match(await send(`${url}/v2/keys/a`, 'GET', v2Root), /^200 .*"value":"b"/)
+
+  assert.match(await send(`${url}/v2/auth/enable`, 'DELETE', v2Root), /^200 /)
+  await assertClosed()
+})
+
+void test(
+  'v2 keys that etcd 3.4 has left in the data directory are closed',
+  { skip: skipWithout(etcd34, 'etcd 3.4') },
+  async (t) => {
+    const server = await ServerProcess.start(t, {
+      program: etcd34!.server,
+      flags: [QUICK_PASSWORDS, '--enable-v2'],
+    })
+    assert.match(await send(`${server.clientUrl}/v2/keys/a?value=b`, 'PUT'), /^201 /)
+    await enableAuth(connect(t, server.endpoint))
+    await server.stop()
+    server.program = ourServer()
+    server.flags = []
+    await server.start()
+    assert.match(await send(`${server.clientUrl}/v2/keys/a`), /^401 .*--enable-v2/)
+  },
+)
+
+void test('with --enable-v2, a v2 store stays open, with a warning until it is protected', async (t) => {
+  const server = await ServerProcess.start(t, { flags: [QUICK_PASSWORDS, '--enable-v2'] })
   const { clientUrl: url } = server
   await send(`${url}/v2/keys/a?value=b`, 'PUT')
   await enableAuth(connect(t, server.endpoint))
@@ -136,6 +189,7 @@ void test('the peer port promotes a learner for root or for a member, and for no
   const promote = `${leader.peerUrl}/members/promote/1`
   assert.match(await send(promote, 'POST'), /^500 .*user name is empty/)
   assert.match(await send(promote, 'POST', await signIn(leader.grpc, 'alice')), /^500 .*permission denied/)
+  assert.match(await send(promote, 'POST', basic('root')), /^500 .*invalid auth token/)
   assert.match(await send(promote, 'POST', leader.grpc.token), /^404 /)
 
   await cluster.join({ learner: true, flags: ['--become-voter'] })

@@ -440,7 +440,12 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
   })
 
   void test('authentication, the v2 API and a lost quorum', async (t) => {
-    const cluster = await startCluster({ bcryptCost: 4, heartbeatInterval: 100, electionTimeout: 2000 })
+    const cluster = await startCluster({
+      enableV2: true,
+      bcryptCost: 4,
+      heartbeatInterval: 100,
+      electionTimeout: 2000,
+    })
     freeAfter(t, () => cluster.close())
     const [url = ''] = cluster.endpoints
     const endpoints = cluster.endpoints.join(',')
@@ -451,13 +456,19 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
         ID.toString(16),
       ]),
     )
-    await fetch(`${url}/v2/keys/k?value=v`, { method: 'PUT' })
     const root = new Operator([`--endpoints=${url}`, '--user=root:secret'])
     const hasOpenV2 = ({ findings }: Output): boolean => findings.some(({ kind }) => kind === 'openV2')
     assert.ok(!hasOpenV2(await root.doctor(...PATIENT)))
     await enableAuth(client)
     assert.ok(hasOpenV2(await root.doctor(...PATIENT)))
-    await fetch(`${url}/v2/keys/k`, { method: 'DELETE' })
+    const headers = { 'content-type': 'application/json', authorization: `Basic ${btoa('root:v2')}` }
+    await fetch(`${url}/v2/auth/users/root`, {
+      method: 'PUT',
+      headers,
+      body: '{"user":"root","password":"v2"}',
+    })
+    await fetch(`${url}/v2/auth/enable`, { method: 'PUT' })
+    await fetch(`${url}/v2/auth/roles/guest`, { method: 'DELETE', headers })
 
     await Promise.all(cluster.members.slice(1).map((member) => member.kill()))
     const noLeader = `noLeader ${[ids.get('m1')!, ids.get('m2')!].sort().join(' ')}`

@@ -5,7 +5,8 @@ export const v2: typeof english = {
   toOtherKeys: 'v3 键',
   choose: 'v2 API 使用独立的键空间。请选择一个键。',
   whySignIn: 'v2 API 使用独立的用户体系。请以 v2 用户登录。',
-  isClosed: '启用认证后，v2 API 处于关闭状态。如需使用，请以 --enable-v2 启动各成员。',
+  isClosed:
+    '启用认证后，v2 API 处于关闭状态。如需使用，请启用 v2 认证并删除 guest 角色，或以 --enable-v2 向所有人开放。',
   isDirectory: '这是一个目录。',
   asDirectory: '创建为目录',
   inDirectory: (_entries, text) => `${text} 个条目`,

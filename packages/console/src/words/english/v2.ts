@@ -4,7 +4,7 @@ export const v2 = {
   choose: 'The v2 API has a separate keyspace. Select a key.',
   whySignIn: 'The v2 API has separate users. Sign in as a v2 user.',
   isClosed:
-    'The v2 API is disabled while authentication is enabled. To use it, start the members with --enable-v2.',
+    'The v2 API is disabled while authentication is enabled. To use it, enable v2 authentication and remove the guest role, or open it to everybody with --enable-v2.',
   isDirectory: 'This is a directory.',
   asDirectory: 'Create a directory',
   inDirectory: (entries: number, text: string) => (entries === 1 ? '1 entry' : `${text} entries`),

@@ -48,11 +48,6 @@ export class V2AuthStore {
     return this.#parts.cluster.v2.fileAt(ENABLED)?.value === 'true'
   }
 
-  get hasUsersOrRoles(): boolean {
-    const { v2 } = this.#parts.cluster
-    return v2.hasEntries(USERS) || v2.hasEntries(ROLES)
-  }
-
   /** @throws V2AuthError if authentication is already enabled, or there is no root user */
   async enable(): Promise<void> {
     if (this.isEnabled) throw new V2AuthError(409, 'already enabled')
