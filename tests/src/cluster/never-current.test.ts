@@ -34,8 +34,9 @@ void test(
       freeAfter(t, () => client.close())
       return client.call(KVService.Range, { key, serializable: true })
     }
-    const assertReadsFail = async (error: object): Promise<void> => {
-      for (const endpoint of [server.endpoint, peerEndpoint]) await assert.rejects(read(endpoint), error)
+    const assertReadsFail = async (error: object, atPeerUrl = error): Promise<void> => {
+      await assert.rejects(read(server.endpoint), error)
+      await assert.rejects(read(peerEndpoint), atPeerUrl)
     }
     let from = 0
     const spawnUntil = (line: RegExp): Promise<string> => {
@@ -71,7 +72,7 @@ void test(
     await t.test('once it has caught up', async () => {
       cluster.heal()
       await server.log.waitFor(server.program.readyLine, { from, timeoutMs: SOON_MS })
-      await assertReadsFail({ text: 'etcdserver: user name is empty' })
+      await assertReadsFail({ text: 'etcdserver: user name is empty' }, { code: Code.Unimplemented })
     })
 
     await t.test('when it rebuilds its database from its log, without its peers', async () => {
@@ -79,9 +80,9 @@ void test(
       await leader.kill()
       rmSync(databaseOf(joiner))
       await spawnUntil(/set initial cluster version/)
-      await assert.rejects(read(peerEndpoint), /gRPC status 14:|user name is empty/)
+      await assert.rejects(read(peerEndpoint), /gRPC status 14:|unknown service/)
       await server.log.waitFor(/serving clients before/, { from, timeoutMs: SOON_MS })
-      await assertReadsFail({ text: 'etcdserver: user name is empty' })
+      await assertReadsFail({ text: 'etcdserver: user name is empty' }, { code: Code.Unimplemented })
     })
   },
 )

@@ -43,7 +43,7 @@ void test(
     assert.equal((await grpc.call(Range, { key, serializable: true })).count, 1)
     const atPeerUrl = new GrpcClient(new URL(server.peerUrl).host)
     freeAfter(t, () => atPeerUrl.close())
-    assert.equal((await atPeerUrl.call(Range, { key, serializable: true })).count, 1)
+    assert.notEqual((await atPeerUrl.call(etcdserverpb.ClusterService.MemberList, {})).members.length, 0)
     const ctl = [...ourCtlCommand(), `--endpoints=${server.endpoint}`, '--dial-timeout=60s']
     await runWell(ctl, 'snapshot', 'save', join(makeTempDir(t, 'snapshot'), 'saved.db'))
     assert.equal(server.log.find(server.program.readyLine, from), undefined)

@@ -160,11 +160,7 @@ void describe('the cause of a failure', { concurrency: 3 }, () => {
         })
         const [left, gone] = [cluster.members[0]!, cluster.members[1]!]
         assert.equal(await kindAt(`https://${left.endpoint}`), 'tlsUnsupported')
-        // The peer port of etcd-ts serves gRPC too, as it did in earlier releases of etcd.
-        assert.equal(
-          await kindAt(`127.0.0.1:${left.server.peerPort}`),
-          program === etcd ? 'peerPort' : undefined,
-        )
+        assert.equal(await kindAt(`127.0.0.1:${left.server.peerPort}`), 'peerPort')
         await gone.kill()
         await eventually(
           'the loss of the leader',
