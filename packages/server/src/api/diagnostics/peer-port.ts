@@ -6,7 +6,7 @@ type Listeners = Pick<ServerConfig, 'listenClientUrls' | 'listenPeerUrls' | 'cli
 const LOOPBACK = /^(localhost|127(\.\d+){3}|::1)$/i
 const Protection = { none: 0, encrypted: 1, closed: 2 } as const
 
-/** Whether a peer listener, which also serves the client gRPC API, is less protected than every client listener. */
+/** Whether a peer listener, where anybody who gets in can act as a member, is less protected than every client listener. */
 export function hasWeakerPeerPort(config: Listeners): boolean {
   const { listenClientUrls, listenPeerUrls, clientTls, peerTls } = config
   const [client, peer] = [weakest(listenClientUrls, clientTls), weakest(listenPeerUrls, peerTls)]
