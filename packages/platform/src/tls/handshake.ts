@@ -38,12 +38,19 @@ export function verifyHandshake(socket: TLSSocket, rules: HandshakeRules): Chain
     const isRoot = isSelfIssued(certificate) && cas.has(certificate)
     if (isRoot && !(sent ??= sentCertificates(socket)).some(({ bytes }) => bytes.equals(certificate.bytes)))
       continue
-    throw new CertificateError(
-      `transport: certificate serial ${certificate.serial.toString(16)} revoked`,
-      certificate,
-    )
+    throw new CertificateError(revokedText(certificate.serial), certificate)
   }
   return chain
+}
+
+/** etcd's error message. */
+export function revokedText(serial: bigint): string {
+  return `transport: certificate serial ${serial.toString(16)} revoked`
+}
+
+/** The serial numbers by which a CRL revokes a verified chain. A root's is left out: it may equal that of another leaf. */
+export function revocableSerials([leaf, ...issuers]: Chain): bigint[] {
+  return [leaf, ...issuers.filter((issuer) => !isSelfIssued(issuer))].map(({ serial }) => serial)
 }
 
 /** The issuers last sent with a leaf, cached because `sentCertificates` leaks memory on every call. */
@@ -90,17 +97,22 @@ export interface AllowedNames {
   readonly allowedHostnames: readonly string[]
 }
 
-export function verifyAllowedName(certificate: Certificate, allowed: AllowedNames): void {
+export function hasAllowedName({ subject, altNames }: Certificate, allowed: AllowedNames): boolean {
   const { allowedCommonNames, allowedHostnames } = allowed
-  const reject = (what: string, names: readonly string[]): never => {
-    const cause = `client certificate authentication failed: the allowed ${what} are ${names.join(', ')}`
-    throw new CertificateError(cause, certificate)
-  }
-  if (allowedCommonNames.length > 0 && !allowedCommonNames.includes(certificate.subject.commonName))
-    reject('common names', allowedCommonNames)
-  const isMissing = (host: string): boolean => hostMismatch(certificate.altNames, host) !== undefined
-  if (allowedHostnames.length > 0 && allowedHostnames.every(isMissing))
-    reject('subject alternative names', allowedHostnames)
+  const isMissing = (host: string): boolean => hostMismatch(altNames, host) !== undefined
+  if (allowedCommonNames.length > 0 && !allowedCommonNames.includes(subject.commonName)) return false
+  return allowedHostnames.length === 0 || !allowedHostnames.every(isMissing)
+}
+
+/** @throws CertificateError unless `hasAllowedName` */
+export function verifyAllowedName(certificate: Certificate, allowed: AllowedNames): void {
+  if (hasAllowedName(certificate, allowed)) return
+  const { allowedCommonNames, allowedHostnames } = allowed
+  const names =
+    allowedCommonNames.length > 0
+      ? `common names are ${allowedCommonNames.join(', ')}`
+      : `subject alternative names are ${allowedHostnames.join(', ')}`
+  throw new CertificateError(`client certificate authentication failed: the allowed ${names}`, certificate)
 }
 
 /** @throws CertificateError unless the certificate is valid for a host name or IP address */

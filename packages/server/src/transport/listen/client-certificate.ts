@@ -1,10 +1,12 @@
 import { setMaxListeners } from 'node:events'
+import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { lookupHost, lookupNames } from '@etcd-ts/platform/dns'
 import {
   type AllowedNames,
   type Certificate,
   CertificateError,
+  type Chain,
   type TrustedCas,
   canonicalIp,
   hostMismatch,
@@ -16,9 +18,10 @@ import {
 export interface ClientCertificateRules extends AllowedNames {
   /** The trusted CAs in PEM; undefined means the system CAs. */
   readonly ca: string | undefined
-  readonly revokedSerials: ReadonlySet<bigint>
   /** Whether the certificate's SANs, if it has any, must match the client's address. */
   readonly checksAddress: boolean
+  /** Whether `verifiedChainOf` knows the listener's connections. A chain takes several kilobytes. */
+  readonly keepsChain: boolean
 }
 
 export interface NameResolver {
@@ -31,13 +34,21 @@ const systemResolver: NameResolver = {
   lookup: (name, signal) => lookupHost(name, { signal }),
 }
 
-/** @param cas parsed from `rules.ca` @returns the chain's common names, leaf first @throws CertificateError */
+const chains = new WeakMap<Socket, Chain>()
+
+/** The chain that `verifyClient` has accepted, if its rules said to keep it. */
+export function verifiedChainOf(socket: Socket): Chain | undefined {
+  return chains.get(socket)
+}
+
+/** @param cas parsed from `rules.ca` @throws CertificateError */
 export async function verifyClient(
   socket: TLSSocket,
   rules: ClientCertificateRules,
   cas: TrustedCas,
-): Promise<readonly string[]> {
-  const chain = verifyHandshake(socket, { cas, role: 'client', revokedSerials: rules.revokedSerials })
+  revokedSerials: ReadonlySet<bigint>,
+): Promise<Chain> {
+  const chain = verifyHandshake(socket, { cas, role: 'client', revokedSerials })
   const [leaf] = chain
   verifyAllowedName(leaf, rules)
   if (rules.checksAddress) {
@@ -51,7 +62,8 @@ export async function verifyClient(
     )
     if (mismatch !== undefined) throw new CertificateError(mismatch, leaf)
   }
-  return chain.map(({ subject }) => subject.commonName)
+  if (rules.keepsChain) chains.set(socket, chain)
+  return chain
 }
 
 /**
