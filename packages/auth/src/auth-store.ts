@@ -86,9 +86,14 @@ export class AuthStore {
    * @throws ApiError `userEmpty` if there is no requester, `authOldRevision`, `permissionDenied`
    */
   checkRead(requester: Requester | undefined, key: Uint8Array, rangeEnd: Uint8Array = NO_BYTES): void {
-    if (!this.#isEnabled) return
+    if (!this.mayRead(requester, key, rangeEnd)) throw new ApiError('permissionDenied')
+  }
+
+  /** Like `checkRead`, but throws only if the requester is not valid. An exception takes far longer than the check. */
+  mayRead(requester: Requester | undefined, key: Uint8Array, rangeEnd: Uint8Array): boolean {
+    if (!this.#isEnabled) return true
     const { isRoot, read } = this.#permissionsOfUser(requester)
-    if (!isRoot && !read.covers(key, rangeEnd)) throw new ApiError('permissionDenied')
+    return isRoot || read.covers(key, rangeEnd)
   }
 
   /**

@@ -229,6 +229,40 @@ for (const [title, command] of [
       },
     )
 
+for (const isCompacted of [false, true])
+  void test(`a watcher gets ${isCompacted ? 'a' : 'no'} last progress notification if its start is ${isCompacted ? '' : 'not '}compacted`, async (t) => {
+    const { root, wires, hasWatchers } = await start(t, [])
+    const outcomes = Promise.all(wires.map((wire) => watch(wire)))
+    await hasWatchers(wires.length)
+    await root.call(KVService.Put, { key: toBytes('filler') })
+    const { header } = await root.call(KVService.Put, { key: toBytes('filler') })
+    if (isCompacted)
+      await root.call(KVService.Compact, { revision: BigInt(header!.revision), physical: true })
+    await enableAuth(root)
+    for (const outcome of await outcomes)
+      assert.match(outcome, isCompacted ? /^progress$/ : /user name is empty$/)
+  })
+
+void test('a caller that has lost its write permission while it waited gets no lock and wins no election', async (t) => {
+  const { member, root, hasWatchers } = await start(t, ['app'])
+  await enableAuth(root)
+  const wire = grpcWire(t, member)
+  const token = await signIn(root, 'app')
+  const lease = async () => (await root.call(LeaseService.LeaseGrant, { TTL: 600n })).ID
+  const name = toBytes('key')
+  const { key } = await root.call(v3lockpb.LockService.Lock, { name, lease: await lease() })
+  const calls = [
+    wire.call(v3lockpb.LockService.Lock, { name, lease: await lease() }, { token }),
+    wire.call(v3electionpb.ElectionService.Campaign, { name, lease: await lease() }, { token }),
+  ]
+  await hasWatchers(calls.length)
+  const perm = { ...range, permType: authpb.PermissionType.READ }
+  await root.call(AuthService.RoleGrantPermission, { name: 'app', perm })
+  await root.call(v3lockpb.LockService.Unlock, { key })
+  for (const { error } of await Promise.all(calls)) assert.equal(error, '2 etcdserver: permission denied')
+  assert.equal((await root.call(KVService.Range, range)).kvs.length, 0)
+})
+
 void test('a revocation ends Observe, and the calls that wait for a lock or an election, whose keys go', async (t) => {
   const { member, root, hasWatchers } = await start(t, ['app'])
   await enableAuth(root)

@@ -147,7 +147,7 @@ void test('a member that was down while authentication was enabled gives anonymo
   assert.match((await snapshot.ended).text, /user name is empty/)
 })
 
-void test('a member that is behind does not obey a deleted administrator', async (t) => {
+void test('a member that is behind does not obey an administrator who is deleted or has a new password', async (t) => {
   const { cluster, leader, stale } = await start(t, '--enable-v2')
   const root = leader.grpc
   const sendV2 = ({ endpoint } = leader, user: string, method: string, path: string, body?: object) =>
@@ -156,21 +156,26 @@ void test('a member that is behind does not obey a deleted administrator', async
       headers: { 'content-type': 'application/json', authorization: `Basic ${btoa(`${user}:${user}`)}` },
       body: JSON.stringify(body),
     })
-  await addUser(root, 'admin', 'root')
+  for (const user of ['admin', 'changed']) await addUser(root, user, 'root')
   for (const user of ['root', 'admin'])
     await sendV2(leader, 'root', 'PUT', `auth/users/${user}`, { user, password: user, roles: ['root'] })
   await sendV2(leader, 'root', 'PUT', 'auth/enable')
   await enableAuth(root)
   await root.call(KVService.Put, { key: toBytes('key') })
   stale.grpc.token = await signIn(stale.grpc, 'admin')
+  const changed = new GrpcClient(stale.endpoint)
+  freeAfter(t, () => changed.close())
+  changed.token = await signIn(changed, 'changed')
 
   // The member still reaches the leader, and would forward its proposals.
   cluster.delay(leader, stale, 600)
   await root.call(AuthService.UserDelete, { name: 'admin' })
+  await root.call(AuthService.UserChangePassword, { name: 'changed', password: 'new' })
   assert.ok((await sendV2(leader, 'root', 'DELETE', 'auth/users/admin')).ok)
   const { ClusterService: Cluster } = etcdserverpb
   const { ACTIVATE } = etcdserverpb.AlarmAction
   const calls = [
+    changed.call(AuthService.RoleAdd, { name: 'role' }),
     stale.grpc.call(KVService.Compact, { revision: 2n }),
     stale.grpc.call(Cluster.MemberAdd, { peerURLs: ['http://127.0.0.1:1'], isLearner: true }),
     stale.grpc.call(MaintenanceService.Alarm, { action: ACTIVATE, alarm: etcdserverpb.AlarmType.NOSPACE }),

@@ -7,6 +7,7 @@ import { LocalCall } from '../rpc/local-call.ts'
 import { clientsOf } from './caller.ts'
 import { electionService } from './election.ts'
 import { failingBarrier } from '../../common/log/testing/failing-barrier.ts'
+import { authParts } from '../../state-machine/auth/testing/auth-parts.ts'
 
 const { KVService, RangeResponse, WatchRequest, WatchResponse, WatchService } = etcdserverpb
 const { LeaderRequest, LeaderResponse, ElectionService } = v3electionpb
@@ -61,7 +62,7 @@ class World {
     ])
     const methods = electionService(
       clientsOf(() => services, { clock: systemClock, barrier: failingBarrier }),
-      { proposer: { proposeAndWait: () => assert.fail('observing proposes nothing') } },
+      { ...authParts(), proposer: { proposeAndWait: () => assert.fail('observing proposes nothing') } },
     )
     const observe = new Map(methods).get(ElectionService.Observe.path)
     assert.ok(observe?.kind === 'stream')

@@ -13,7 +13,7 @@ import { type CallContext, Code, type Method, type StreamCall } from '@etcd-ts/g
 import { callerGone, statusOf } from '../rpc/respond.ts'
 import { denialIn } from '../rpc/watch-denial.ts'
 import { type ClientFor, leaseOf, unaryFor, unknown } from './caller.ts'
-import { type QueueParts, leaveQueue } from './leave-queue.ts'
+import { type QueueParts, checkMayLeave, leaveQueue } from './leave-queue.ts'
 
 const { ElectionService } = v3electionpb
 /** The status that grpc-go returns when a client half-closes without sending a request. */
@@ -63,7 +63,10 @@ async function campaign(
   const leader = { name, key: contender.key, rev: BigInt(place.createRevision), lease }
   try {
     if (Buffer.compare(place.value, value) !== 0) await proclaim(client, leader, value)
-    if (!place.isFirst) await contender.waitForTurn(place, gone)
+    if (!place.isFirst) {
+      await contender.waitForTurn(place, gone)
+      checkMayLeave(call, contender, parts)
+    }
     if (gone.aborted) throw new ApiError('contextCanceled')
   } catch (error) {
     if (error instanceof ApiError && error.reason === 'sessionExpired')

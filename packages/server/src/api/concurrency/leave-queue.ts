@@ -1,13 +1,16 @@
 import { ApiError, type ErrorReason, etcdserverpb } from '@etcd-ts/api'
-import { ROOT, type Requester } from '@etcd-ts/auth'
+import { type AuthStore, ROOT, type Requester } from '@etcd-ts/auth'
 import { type Contender, RpcError } from '@etcd-ts/client'
 import type { CallContext } from '@etcd-ts/grpc'
 import { AUDIT_BLOCKED, type Audit, originOfCall } from '../../state-machine/audit/audit.ts'
 import { auditedRequest } from '../../state-machine/audit/audited-request.ts'
+import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { Proposer } from '../../consensus/raft/proposer.ts'
 
 export interface QueueParts {
   readonly proposer: Pick<Proposer, 'proposeAndWait'>
+  readonly authStore: Pick<AuthStore, 'checkWrite' | 'revision'>
+  readonly requesters: Pick<Requesters, 'of'>
   readonly audit?: Audit | undefined
 }
 
@@ -23,6 +26,16 @@ const LOST_ACCESS: ReadonlySet<ErrorReason> = new Set<ErrorReason>([
   'userEmpty',
   'userNotFound',
 ])
+
+/** The wait needs only read permission. A caller that may no longer delete its key must not get its turn. @throws ApiError */
+export function checkMayLeave(
+  call: CallContext,
+  { key }: Contender,
+  { authStore, requesters }: QueueParts,
+): void {
+  const requester = requesters.of(call)
+  authStore.checkWrite(requester && { ...requester, authRevision: authStore.revision }, key)
+}
 
 /**
  * Deletes the key of a caller that has stopped waiting, because it would block everybody behind it. If the caller can no

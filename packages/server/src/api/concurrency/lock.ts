@@ -4,7 +4,7 @@ import { Contender, type TransportClient } from '@etcd-ts/client'
 import type { CallContext, Method } from '@etcd-ts/grpc'
 import { callerGone } from '../rpc/respond.ts'
 import { type ClientFor, leaseOf, unaryFor } from './caller.ts'
-import { type QueueParts, leaveQueue } from './leave-queue.ts'
+import { type QueueParts, checkMayLeave, leaveQueue } from './leave-queue.ts'
 
 const { LockService } = v3lockpb
 const NOTHING = new Uint8Array()
@@ -33,6 +33,7 @@ async function lock(
   const place = await contender.enter(NOTHING)
   try {
     const header = place.isFirst ? place.header : await contender.waitForTurn(place, gone)
+    if (!place.isFirst) checkMayLeave(call, contender, parts)
     if (gone.aborted) throw new ApiError('contextCanceled')
     return { key, header }
   } catch (error) {

@@ -18,8 +18,9 @@ export interface MethodRow {
   readonly method: ServiceMethod
   readonly needs: MethodNeed
   /**
-   * When a member checks the caller of a unary method. While it is behind, it may not know that authentication has been enabled or a
-   * user deleted. The first two are for changes that `apply/` does not check again, and that need a leader in any case.
+   * When a member checks the caller of a unary method. While it is behind, it may not know that authentication has been enabled, a user
+   * deleted or a password changed. The first two are for changes, which need a leader in any case. Only those of keys need neither, because `apply/`
+   * rejects an outdated requester for them.
    *
    * - `caughtUp`: after a read index, if authentication may be enabled.
    * - `rejoined`: after a read index if it has not caught up since its start.
@@ -94,21 +95,21 @@ const rows: readonly Columns[] = [
 
   [Auth.Authenticate,          'nothing',   'onArrival', 'denials', 'current',  'counted',   'other'],
   [Auth.AuthStatus,            'nothing',   'onArrival', 'denials', 'current',  'uncounted', 'other'],
-  [Auth.AuthEnable,            'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
-  [Auth.AuthDisable,           'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
-  [Auth.UserAdd,               'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.AuthEnable,            'rootInLog', 'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Auth.AuthDisable,           'rootInLog', 'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Auth.UserAdd,               'rootInLog', 'caughtUp',  'writes',  'current',  'counted',   'other'],
   [Auth.UserGet,               'user',      'onArrival', 'denials', 'current',  'counted',   'other'],
   [Auth.UserList,              'rootInLog', 'onArrival', 'denials', 'current',  'counted',   'other'],
-  [Auth.UserDelete,            'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
-  [Auth.UserChangePassword,    'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
-  [Auth.UserGrantRole,         'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
-  [Auth.UserRevokeRole,        'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
-  [Auth.RoleAdd,               'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.UserDelete,            'rootInLog', 'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Auth.UserChangePassword,    'rootInLog', 'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Auth.UserGrantRole,         'rootInLog', 'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Auth.UserRevokeRole,        'rootInLog', 'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Auth.RoleAdd,               'rootInLog', 'caughtUp',  'writes',  'current',  'counted',   'other'],
   [Auth.RoleGet,               'user',      'onArrival', 'denials', 'current',  'counted',   'other'],
   [Auth.RoleList,              'rootInLog', 'onArrival', 'denials', 'current',  'counted',   'other'],
-  [Auth.RoleDelete,            'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
-  [Auth.RoleGrantPermission,   'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
-  [Auth.RoleRevokePermission,  'rootInLog', 'onArrival', 'writes',  'current',  'counted',   'other'],
+  [Auth.RoleDelete,            'rootInLog', 'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Auth.RoleGrantPermission,   'rootInLog', 'caughtUp',  'writes',  'current',  'counted',   'other'],
+  [Auth.RoleRevokePermission,  'rootInLog', 'caughtUp',  'writes',  'current',  'counted',   'other'],
 
   // These call the services above with their caller's credentials, and are audited and counted there.
   [Lock.Lock,                  'keys',      'onArrival', 'none',    'current',  'uncounted', 'other'],

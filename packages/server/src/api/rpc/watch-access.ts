@@ -1,4 +1,4 @@
-import { etcdserverpb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore, Requester } from '@etcd-ts/auth'
 import { statusText } from '@etcd-ts/client'
 import { InternalStatus, type Status, type StreamCall } from '@etcd-ts/grpc'
@@ -9,15 +9,13 @@ import { type Requesters, tokenOf } from '../../state-machine/auth/requesters.ts
 import { digestOf } from '../../state-machine/auth/token-file.ts'
 import type { ReviewedWatch, WatchReviews } from '../../state-machine/auth/watch-reviews.ts'
 import { statusOf } from './respond.ts'
-
-/**
- * The gRPC proxy sends this metadata, and gets a header of the same name. Its value is equal for all tokens of one user and
- * password, whose watchers lose their permission together, and so can be shared.
- */
-export const SHARING_METADATA = 'x-etcd-watch-sharing'
+import { SHARING_METADATA } from './watch-denial.ts'
 
 export interface WatchAccessParts {
-  readonly authStore: Pick<AuthStore, 'checkRead' | 'revision' | 'isEnabled' | 'findUser' | 'findRole'>
+  readonly authStore: Pick<
+    AuthStore,
+    'checkRead' | 'mayRead' | 'revision' | 'isEnabled' | 'findUser' | 'findRole'
+  >
   readonly requesters: Pick<Requesters, 'of' | 'resolveToken'>
   readonly watchReviews: WatchReviews
   readonly audit?: Audit | undefined
@@ -26,8 +24,7 @@ export interface WatchAccessParts {
 /** The stream whose permissions are checked. */
 export interface GuardedStream<StreamWatcher> {
   watchers(): Iterable<StreamWatcher>
-  /** Removes the watchers, each with its cancel reason. */
-  deny(denials: ReadonlyMap<StreamWatcher, string>): void
+  deny(watchers: readonly StreamWatcher[], cancelReason: string): void
   /** `isInDoubt` has become false. */
   release(): void
   fail(error: unknown): void
@@ -78,7 +75,7 @@ export class WatchAccess<StreamWatcher extends Watcher> implements ReviewedWatch
     this.#reviewedState = state
     try {
       if (this.#isUserUnchanged()) return
-      if (this.#denied().next().done === true) return this.#confirm()
+      if (this.#denial() === undefined) return this.#confirm()
       this.#records = []
       if (!this.#isInDoubt) this.#parts.watchReviews.doubt(this)
       this.#isInDoubt = true
@@ -95,10 +92,11 @@ export class WatchAccess<StreamWatcher extends Watcher> implements ReviewedWatch
   async #decide(): Promise<void> {
     await this.#parts.requesters.resolveToken(this.#call)
     if (this.#call.ended || !this.isInDoubt) return
-    const denials = new Map<StreamWatcher, string>()
-    for (const [watcher, status] of this.#denied())
-      denials.set(watcher, this.#reported(status, watcher.group!.range))
-    this.#stream.deny(denials)
+    const denial = this.#denial()
+    if (denial !== undefined) {
+      const { watchers, status } = denial
+      this.#stream.deny(watchers, this.#reported(status, watchers[0]!.group!.range))
+    }
     this.#confirm()
   }
 
@@ -122,15 +120,19 @@ export class WatchAccess<StreamWatcher extends Watcher> implements ReviewedWatch
     return user === undefined ? [] : [user, ...user.roles.map((role) => authStore.findRole(role))]
   }
 
-  *#denied(): Generator<[StreamWatcher, Status]> {
+  /** The watchers that the current permissions deny, if any. */
+  #denial(): { watchers: StreamWatcher[]; status: Status } | undefined {
     const { authStore } = this.#parts
-    let requester: Requester | undefined
-    const rejection = failureOf(() => (requester = this.#currentRequester()))
-    for (const watcher of this.#stream.watchers()) {
-      const { key, rangeEnd } = watcher.group!.range
-      const status = rejection ?? failureOf(() => authStore.checkRead(requester, key, rangeEnd))
-      if (status !== undefined) yield [watcher, status]
-    }
+    let watchers = [...this.#stream.watchers()]
+    const rejection = failureOf(() => {
+      const requester = this.#currentRequester()
+      watchers = watchers.filter(({ group }) => {
+        const { key, rangeEnd } = group!.range
+        return !authStore.mayRead(requester, key, rangeEnd)
+      })
+    })
+    if (watchers.length === 0) return undefined
+    return { watchers, status: rejection ?? statusOf(new ApiError('permissionDenied')) }
   }
 
   /** At the current auth revision, because any change outdates a JWT. @throws ApiError */

@@ -3,6 +3,14 @@ import { errorTable } from '@etcd-ts/api'
 import { Code, type Metadata, type Status } from '@etcd-ts/grpc'
 import { isRenewingGoClient } from '../../common/compat/watch-resumption.ts'
 
+/**
+ * The gRPC proxy sends this metadata, and gets a header of the same name. Its value is equal for all tokens of one user and
+ * password, whose watchers lose their permission together, and so can be shared.
+ */
+export const SHARING_METADATA = 'x-etcd-watch-sharing'
+/** Sent to the proxy with a `denialStatus`. It tells which of the proxy's watchers need a progress notification to resume. */
+export const COMPACTION_TRAILER = 'x-etcd-compact-revision'
+
 const PREFIX = 'cannot resume a watcher: '
 
 /**
@@ -25,10 +33,5 @@ export function denialIn(message: string): string | undefined {
  * etcd's Go client discards the reason of a cancellation, so it learns of the denial only by resuming.
  */
 export function endsOtherWatchers(reason: string, metadata: Metadata): boolean {
-  return !isPermissionDenial(reason) || isRenewingGoClient(metadata)
-}
-
-/** Whether the credentials are valid, so that other watchers may be permitted. */
-export function isPermissionDenial(reason: string): boolean {
-  return reason.endsWith(errorTable.permissionDenied.text)
+  return !reason.endsWith(errorTable.permissionDenied.text) || isRenewingGoClient(metadata)
 }

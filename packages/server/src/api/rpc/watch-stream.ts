@@ -8,7 +8,7 @@ import type { Counters } from '../../common/metrics/index.ts'
 import { statusOf } from './respond.ts'
 import { type GuardedStream, WatchAccess, type WatchAccessParts } from './watch-access.ts'
 import { CatchUpResponses } from './watch-catch-up.ts'
-import { denialStatus, endsOtherWatchers } from './watch-denial.ts'
+import { COMPACTION_TRAILER, SHARING_METADATA, denialStatus, endsOtherWatchers } from './watch-denial.ts'
 import { type WatchEvents, type WatchId, type WatchWriter, sharedEvents, watchIdOf } from './watch-writer.ts'
 
 export interface WatchStreamParts extends WatchAccessParts {
@@ -277,15 +277,18 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream, Gua
     return this.#watchers.values()
   }
 
-  deny(denials: ReadonlyMap<StreamWatcher, string>): void {
-    const areAllDenied = denials.size === this.#watchers.size
-    for (const [watcher, cancelReason] of denials) {
+  deny(watchers: readonly StreamWatcher[], cancelReason: string): void {
+    const { watches } = this.#parts
+    const { metadata } = this.#call
+    if (watchers.length === this.#watchers.size || endsOtherWatchers(cancelReason, metadata)) {
+      if (metadata.get(SHARING_METADATA) !== undefined)
+        this.#call.setTrailer(COMPACTION_TRAILER, String(watches.compactedRevision))
+      this.sendLastProgress()
+      return this.#end(denialStatus(cancelReason))
+    }
+    for (const watcher of watchers) {
       if (this.#isClosed) return
-      if (areAllDenied || endsOtherWatchers(cancelReason, this.#call.metadata)) {
-        this.sendLastProgress()
-        return this.#end(denialStatus(cancelReason))
-      }
-      this.#parts.watches.remove(watcher)
+      watches.remove(watcher)
       this.#forget(watcher)
       this.#write({ watchId: BigInt(watcher.id), canceled: true, cancelReason })
     }

@@ -2,7 +2,7 @@ import { etcdserverpb } from '@etcd-ts/api'
 import { type Metadata, type ResponseBudget, type Status, type StreamCall, writeChunked } from '@etcd-ts/grpc'
 import { BATCH_HEAD_BYTES } from '@etcd-ts/mvcc'
 import { endLoan } from '@etcd-ts/platform'
-import { denialStatus, endsOtherWatchers, isPermissionDenial } from '../../api/rpc/watch-denial.ts'
+import { denialStatus, endsOtherWatchers } from '../../api/rpc/watch-denial.ts'
 import { metadataOf, statusOfError } from '../forward.ts'
 import type { Batch } from './batch.ts'
 import { type FeedRegistry, NO_WATCHER } from './feed.ts'
@@ -25,6 +25,11 @@ const FRAGMENT = new Uint8Array(WatchResponse.encode({ fragment: true }))
 /** Has room for a header and an id too. */
 const scratch = new Uint8Array(COPIED_BYTES_MAX + BATCH_HEAD_BYTES)
 
+interface Denial {
+  readonly status: Status
+  readonly compactedRevision: number
+}
+
 /** A client's watch stream. It assigns the watch ids, and responds to requests in order, as a member does. */
 export class ClientStream implements Receiver {
   readonly metadata: Metadata
@@ -45,8 +50,8 @@ export class ClientStream implements Receiver {
   /** The number of subscribers that the current progress request waits for. */
   #progressPending = 0
   #isProgressRequestedAgain = false
-  /** The status that ends the stream after the current progress request. */
-  #denial: Status | undefined
+  /** Ends the stream after the current progress request. */
+  #denial: Denial | undefined
   #isFull = false
 
   constructor(call: StreamCall, feeds: FeedRegistry, responseBudget: ResponseBudget) {
@@ -222,29 +227,34 @@ export class ClientStream implements Receiver {
       subscriber.begin(header.revision)
       this.#handleRequests()
     } else if (response.canceled) {
-      this.onDenied(subscriber, response.cancelReason)
+      this.onDenied(subscriber, response.cancelReason, 0)
     }
   }
 
-  onDenied(subscriber: Subscriber, cancelReason: string): void {
+  onDenied(subscriber: Subscriber, cancelReason: string, compactedRevision: number): void {
     const { id: watchId } = subscriber
     // The client has not been told of its creation. It is checked again after that.
     if (watchId === undefined) return this.#hold(subscriber)
     const isLast = this.#subscribers.size - this.#canceled.size === 1
-    if (isLast || !isPermissionDenial(cancelReason)) return this.end(denialStatus(cancelReason))
-    if (!endsOtherWatchers(cancelReason, this.metadata))
+    if (!isLast && !endsOtherWatchers(cancelReason, this.metadata))
       return this.#remove(subscriber, { watchId, cancelReason })
-    // The other watchers will resume. One of a quiet key would do that at its last event, which may have been compacted.
-    this.#denial = denialStatus(cancelReason)
+    const denial = (this.#denial ??= { status: denialStatus(cancelReason), compactedRevision })
+    this.#sendLastProgress(subscriber, denial)
     this.#remove(subscriber)
-    this.#requestProgress()
-    if (this.#progressPending === 0) this.end(this.#denial)
+    if (this.#subscribers.values().some(({ reported }) => reported < denial.compactedRevision))
+      this.#requestProgress()
+    if (this.#progressPending === 0) this.end(denial.status)
   }
 
-  #endAfterProgress(status: Status): void {
-    for (const subscriber of this.#subscribers.values())
-      if (subscriber.revision > subscriber.reported) this.#notify(subscriber, subscriber.revision)
-    this.end(status)
+  #endAfterProgress(denial: Denial): void {
+    for (const subscriber of this.#subscribers.values()) this.#sendLastProgress(subscriber, denial)
+    this.end(denial.status)
+  }
+
+  /** Like a member, tells a watcher where to resume only if its last event has been compacted: programs may expect events in every response. */
+  #sendLastProgress(subscriber: Subscriber, { compactedRevision }: Denial): void {
+    const { reported, revision } = subscriber
+    if (reported < Math.min(compactedRevision, revision)) this.#notify(subscriber, revision)
   }
 
   onEvents(subscriber: Subscriber, batch: Batch): void {

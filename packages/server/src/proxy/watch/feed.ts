@@ -10,8 +10,7 @@ import {
   type TransportStream,
 } from '@etcd-ts/grpc'
 import type { Barrier, Clock, Task, Timer } from '@etcd-ts/platform'
-import { SHARING_METADATA } from '../../api/rpc/watch-access.ts'
-import { denialIn } from '../../api/rpc/watch-denial.ts'
+import { COMPACTION_TRAILER, SHARING_METADATA, denialIn } from '../../api/rpc/watch-denial.ts'
 import { tokenOf } from '../../state-machine/auth/requesters.ts'
 import type { Counters } from '../../common/metrics/index.ts'
 import type { Rewriting } from '../namespace.ts'
@@ -197,7 +196,9 @@ export class Feed implements Source {
       const wasCreated = this.#createdAt !== undefined
       const denial = status && denialIn(status.message)
       if (denial !== undefined) {
-        for (const subscriber of this.#subscribers) subscriber.receiver.onDenied(subscriber, denial)
+        const compactedRevision = Number(status?.metadata.get(COMPACTION_TRAILER) ?? 0)
+        for (const subscriber of this.#subscribers)
+          subscriber.receiver.onDenied(subscriber, denial, compactedRevision)
       } else if (status !== undefined && !isConnectionLoss(status)) {
         // A member rejects a new stream at once without a leader, but ends an open one only after waiting for one.
         const mayWait =
@@ -213,11 +214,11 @@ export class Feed implements Source {
   }
 
   /** Opens a stream, and resolves when it has ended: with its error, unless another member may do better. */
-  #serve(): Promise<Status | undefined> {
+  #serve(): Promise<GrpcError | undefined> {
     const { members } = this.#parts
     return new Promise((resolve, reject) => {
       let isOver = false
-      const onEnd = (status: Status | undefined): void => {
+      const onEnd = (status: GrpcError | undefined): void => {
         if (isOver) return
         isOver = true
         const stream = this.#stream
@@ -235,7 +236,7 @@ export class Feed implements Source {
       const listener = {
         onHeaders: (headers: Metadata) => this.#identify(headers),
         onMessage: (bytes: Uint8Array) => inbox.add(bytes),
-        onEnd: (status: Status | undefined) => inbox.end(() => onEnd(status)),
+        onEnd: (status: GrpcError | undefined) => inbox.end(() => onEnd(status)),
         onDrain: () => undefined,
       }
       const options = { metadata: this.#metadata, movable: true, signal: this.#closed.signal }

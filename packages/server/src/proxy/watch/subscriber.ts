@@ -20,8 +20,12 @@ export interface Receiver {
   onProgress(subscriber: Subscriber, header: ResponseHeader): void
   /** The member has cancelled the watcher, normally because of a compaction. */
   onCanceled(subscriber: Subscriber, response: WatchResponse): void
-  /** The subscriber has lost its permission, or cannot resume with its token. */
-  onDenied(subscriber: Subscriber, reason: string): void
+  /**
+   * The subscriber has lost its permission, or cannot resume with its token.
+   *
+   * @param compactedRevision the member's; 0 if it is not known
+   */
+  onDenied(subscriber: Subscriber, reason: string, compactedRevision: number): void
   end(status: Status): void
 }
 
