@@ -40,6 +40,10 @@ const peerSide = {
 
 type Side = typeof clientSide | typeof peerSide
 
+export function hasTlsUrl(values: FlagValues, side: 'client' | 'peer'): boolean {
+  return (side === 'client' ? clientSide : peerSide).urls.some((name) => values.get(name).some(isSecure))
+}
+
 /**
  * Listeners without TLS only get a warning, because a rollout of TLS needs both kinds. But the user must have chosen
  * such a client URL.
@@ -55,8 +59,8 @@ export function checkCertificateRestrictions(
   for (const side of [clientSide, peerSide]) {
     const flag = side.restrictions.find((name) => restricts(flagRow(name)!, values.get(name)))
     if (flag === undefined) continue
-    if (side.urls.some((name) => values.get(name).some(isSecure))) checkFiles(values, side, flag, nameOf)
-    else if (side === clientSide && !hasChosenClientUrls)
+    if (hasTlsUrl(values, side === clientSide ? 'client' : 'peer')) checkFiles(values, side, flag, nameOf)
+    if (side === clientSide && !hasChosenClientUrls)
       throw new ConfigError(
         `${nameOf(flag)} has no effect on the default client URL, which has no TLS; ` +
           `set ${nameOf('listen-client-urls')} to an https URL, or remove ${nameOf(flag)}`,

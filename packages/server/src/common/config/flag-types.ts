@@ -102,6 +102,11 @@ export function fileKeyOf({ name, yaml }: FlagRow): string {
   return yaml?.join('.') ?? name
 }
 
+/** Says where a flag goes in the configuration file. A user would paste a key with dots, which etcd ignores. */
+export function filePlaceOf({ name, yaml }: FlagRow): string {
+  return yaml?.toReversed().join(' under ') ?? name
+}
+
 const INTEGER_TYPES = {
   int: { signed: true, bits: 64, goType: 'int' },
   int64: { signed: true, bits: 64, goType: 'int64' },

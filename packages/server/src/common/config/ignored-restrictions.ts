@@ -1,8 +1,9 @@
 /** Rejects the flags and variables that ask for a restriction, and that the member would ignore. */
+import { hasTlsUrl } from './certificate-restrictions.ts'
 import { ConfigError } from './diagnostics.ts'
 import { type Environment, variableOf, withoutWrapping } from './environment.ts'
 import { flagTable } from './flag-table.ts'
-import { fileKeyOf, readFlagValue, spelledForFlag } from './flag-types.ts'
+import { filePlaceOf, readFlagValue, spelledForFlag } from './flag-types.ts'
 import type { FlagValues, KnownRow } from './flag-values.ts'
 import { meantFlag } from './meant-flag.ts'
 import { isLostRestriction } from './restrictions.ts'
@@ -12,7 +13,7 @@ export function checkBesideFile(path: string, file: FlagValues, flags: FlagValue
   const reject = (name: string, row: KnownRow): never => {
     throw new ConfigError(
       `${name} would restrict access, but is ignored beside a configuration file; ` +
-        `set ${fileKeyOf(row)} in ${path} instead, or remove ${name}`,
+        `set ${filePlaceOf(row)} in ${path} instead, or remove ${name}`,
     )
   }
   for (const row of flagTable) {
@@ -27,9 +28,10 @@ export function checkBesideFile(path: string, file: FlagValues, flags: FlagValue
 export function checkUnknownVariables(values: FlagValues, env: Environment): void {
   const lost = lostVariable(values, env)
   if (lost === undefined) return
+  const effect = lost.row.name === 'trusted-ca-file' ? ' to require a certificate of every client' : ''
   throw new ConfigError(
     `${lost.variable} would restrict access, but is not a variable of etcd; ` +
-      `set ${variableOf(lost.row.name)} instead, or unset ${lost.variable}`,
+      `set ${variableOf(lost.row.name)} instead${effect}, or unset ${lost.variable}`,
   )
 }
 
@@ -43,6 +45,13 @@ function lostVariable(
     const meant = meantFlag(variable) ?? meantFlag(variable.replace(/_FILE$/, ''))
     if (meant === undefined) continue
     const { row } = meant
+    // Scripts keep the CA of their clients in ETCD_CA_FILE, which was this flag's variable up to etcd 3.3.
+    if (
+      row.name === 'trusted-ca-file' &&
+      variable !== variableOf(row.name) &&
+      !hasTlsUrl(effective, 'client')
+    )
+      continue
     const text = row.kind === 'string' ? written : spelledForFlag(row.kind, withoutWrapping(written))
     if (isLostRestriction({ ...meant, read: () => readFlagValue(row, text) }, effective))
       return { variable, row }

@@ -46,9 +46,16 @@ export function meantFlag(
   return row && { row, isGuess: exact === undefined }
 }
 
+export function meansRootPassword(written: string): boolean {
+  return /root[-_]?pa?[sw][a-z]*(?:[-_]file)?$/i.test(written)
+}
+
 function misspellingOf(name: string): string | undefined {
   const nearest = nearestName(name, flagsByName.keys())
-  return nearest !== undefined && editDistance(name, nearest) <= EDITS_MAX ? nearest : undefined
+  if (nearest === undefined || editDistance(name, nearest) > EDITS_MAX) return undefined
+  // Another first letter or number makes another word, as in ETCD_URL_FILE and ETCD_ENABLE_V3.
+  const outline = (text: string): string => text.charAt(0) + (/\d/.exec(text)?.[0] ?? '')
+  return outline(name) === outline(nearest) ? nearest : undefined
 }
 
 /** Drops case, punctuation, the prefixes of variables, and the part of a section's name that flags lack. */

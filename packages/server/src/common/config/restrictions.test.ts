@@ -46,6 +46,7 @@ const CAS = { 'trusted-ca-file': 'ca.crt', 'peer-trusted-ca-file': 'ca.crt' }
 const BASE: Settings = { ...urls('https'), ...PAIRS, ...CAS, 'join-password': 'secret' }
 
 const keyOf = (flag: string): string => fileKeyOf(flagTable.find(({ name }) => name === flag)!)
+const placeOf = (key: string): string => key.split('.').toReversed().join(' under ')
 const optionOf = (flag: string): string => flag.replace(/-(.)/g, (_, first: string) => first.toUpperCase())
 const renamed = <T>(settings: Settings, nameOf: (flag: string) => string, convert: (value: Value) => T) =>
   Object.fromEntries(Object.entries(settings).map(([flag, value]) => [nameOf(flag), convert(value)]))
@@ -85,7 +86,11 @@ const routes = [
     nameOf: (flag: string) => `--${flag}`,
     run: (all: Settings) => start([], variablesOf(all)),
   },
-  { route: 'a file', nameOf: keyOf, run: (all: Settings) => startWithFile(fileOf(all)) },
+  {
+    route: 'a file',
+    nameOf: (flag: string) => placeOf(keyOf(flag)),
+    run: (all: Settings) => startWithFile(fileOf(all)),
+  },
   {
     route: 'options',
     nameOf: optionOf,
@@ -101,8 +106,10 @@ void test('every restriction of the flag table is tried here', () =>
 
 for (const [flag, value] of Object.entries(RESTRICTIONS)) {
   const one = { [flag]: value }
-  const [base, restricted] = [fileOf(BASE), fileOf({ ...BASE, ...one })]
-  const advice = saying(`set ${keyOf(flag)} `)
+  // With a peer CA, that flag is in effect anyway.
+  const unrestricted = flag === 'peer-client-cert-auth' ? { ...BASE, 'peer-trusted-ca-file': '' } : BASE
+  const [base, restricted] = [fileOf(unrestricted), fileOf({ ...BASE, ...one })]
+  const advice = saying(`set ${placeOf(keyOf(flag))} `)
   const misspelt = `${flag}${flag.at(-1)}`
 
   void describe(`--${flag}`, () => {
@@ -133,7 +140,7 @@ for (const [flag, value] of Object.entries(RESTRICTIONS)) {
     void test('is not ignored in a misspelt variable or option', () => {
       for (const name of [misspelt, `cfg-${flag}`]) {
         const env = variablesOf({ [name]: value })
-        assert.throws(() => start(flagsOf(BASE), env), saying(`set ${variableOf(flag)} `))
+        assert.throws(() => start(flagsOf(unrestricted), env), saying(`set ${variableOf(flag)} `))
         assert.throws(() => startWithFile(base, [], env), advice)
         start(flagsOf({ ...BASE, ...one }), env)
       }
@@ -174,7 +181,8 @@ for (const [yaml, key] of [
   ['ClientTLSInfo: { ClientCertAuth: true }', 'client-transport-security.client-cert-auth'],
   ['client-cert-auth: enabled', 'client-transport-security.client-cert-auth'],
 ] as const) {
-  void test(`${yaml} leads to ${key}`, () => assert.throws(() => startWithFile(yaml), saying(`set ${key} `)))
+  void test(`${yaml} leads to ${key}`, () =>
+    assert.throws(() => startWithFile(yaml), saying(`set ${placeOf(key)} `)))
 }
 
 void test('a duplicate key does not lift a restriction', () =>
@@ -202,10 +210,30 @@ void test('settings that restrict nothing keep no member from starting', () => {
     ETCD_CLIENT_CERT_PATH: 'client.crt',
     ETCD_CA_CERT_FILE: 'ca.crt',
     ETCD_ROOT_PATH: '/app',
+    ETCD_CA_FILE: 'ca.crt',
+    ETCD_URL_FILE: 'url',
+    ETCD_ENABLE_V3: 'false',
+    ETCD_ROOT_PASSWORD_SECRET_NAME: 'etcd',
   }
   start([], harmless)
   startWithFile('client-cert-auth: false\ntrusted-ca-file:\npeer-trusted-ca-file: ""', ['--name=a'], harmless)
 })
+
+void test('a misplaced peer-client-cert-auth is harmless beside a peer CA, as in many guides for Kubernetes', () => {
+  startWithFile('peer-transport-security: { peer-client-cert-auth: true, trusted-ca-file: ca.crt }')
+})
+
+void test('ETCD_CA_FILE is not ignored beside TLS, and its advice says what it does', () =>
+  assert.throws(
+    () => start(flagsOf({ ...urls('https'), ...PAIRS }), { ETCD_CA_FILE: 'ca.crt' }),
+    saying('set ETCD_TRUSTED_CA_FILE instead to require a certificate'),
+  ))
+
+void test('a metrics URL with TLS does not enforce a restriction on the default client URL', () =>
+  assert.throws(
+    () => start(flagsOf({ ...PAIRS, ...CAS, 'listen-metrics-urls': ['https://127.0.0.1:3'] })),
+    saying('set --listen-client-urls '),
+  ))
 
 void describe('ETCD_ROOT_PASSWORD', () => {
   const env = { ETCD_ROOT_PASSWORD: 'secret' }
@@ -228,6 +256,8 @@ void describe('ETCD_ROOT_PASSWORD', () => {
       [() => start([], { ETCD_ROOT_PASSWORD_FILE: 'password' }, '\n'), /the file is empty/],
       [() => start([], { ETCD_ROOT_PASSWORD: 'x'.repeat(73) }), /at most 72 bytes/],
       [() => start([], { ETCD_ROOT_PASWORD: 'secret' }), /set ETCD_ROOT_PASSWORD instead/],
+      [() => start([], { ETCD_ROOT_PASSWORD: 'secret\r' }), /line ending around it/],
+      [() => startWithFile('root-password: secret'), /set require-auth to true/],
       [() => startWithFile('name: a', [], env), /set require-auth to true/],
       [() => startWithFile('require-auth: true\njoin-password: other', [], env), /join-password to that/],
     ] as const)

@@ -26,6 +26,8 @@ export function restricts(row: KnownRow, value: FlagValue): boolean {
 export function isLostRestriction(setting: IgnoredSetting, effective: FlagValues): boolean {
   const { row, isGuess = false } = setting
   if (row.restricts !== true) return false
+  // A CA makes the peer listeners require a certificate, which is all that this flag does.
+  if (row.name === 'peer-client-cert-auth' && effective.get('peer-trusted-ca-file') !== '') return false
   const current = effective.get(row.name)
   try {
     const value = setting.read()

@@ -1,11 +1,15 @@
 /** In Bitnami's image, `ETCD_ROOT_PASSWORD` enables authentication. Here it stands for `--require-auth` with that password. */
 import { PASSWORD_BYTES_MAX } from '@etcd-ts/auth'
 import type { ReadFile } from './default-host.ts'
-import { ConfigError, systemErrorText } from './diagnostics.ts'
-import { type Environment, ROOT_PASSWORD_FILE_VARIABLE, ROOT_PASSWORD_VARIABLE } from './environment.ts'
+import { ConfigError, type Note, note, systemErrorText } from './diagnostics.ts'
+import {
+  type Environment,
+  ROOT_PASSWORD_FILE_VARIABLE,
+  ROOT_PASSWORD_VARIABLE,
+  withoutWrapping,
+} from './environment.ts'
 import { type FlagValues, flagRow } from './flag-values.ts'
-
-const MISSPELT = /^ETCD_(?:\w+_)?ROOT_?P(?:A?S|A?W)/i
+import { meansRootPassword } from './meant-flag.ts'
 
 interface RootPassword {
   readonly variable: string
@@ -13,9 +17,12 @@ interface RootPassword {
 }
 
 /** Call it once the other variables have been applied to `values`. @throws ConfigError if a setting contradicts it */
-export function applyRootPassword(values: FlagValues, env: Environment, readFile: ReadFile): void {
+export function applyRootPassword(values: FlagValues, env: Environment, readFile: ReadFile): Note[] {
   const given = readRootPassword(env, readFile)
-  if (given === undefined) return checkSpelling(values, env)
+  if (given === undefined) {
+    checkSpelling(values, env)
+    return []
+  }
   const { variable, password } = given
   if (values.isGiven('require-auth') && !values.get('require-auth'))
     throw new ConfigError(
@@ -23,10 +30,18 @@ export function applyRootPassword(values: FlagValues, env: Environment, readFile
     )
   if (![password, ''].includes(values.get('join-password')))
     throw new ConfigError(
-      `${variable} and --join-password or ETCD_JOIN_PASSWORD give root different passwords; remove one of them`,
+      `${variable} and --join-password or ETCD_JOIN_PASSWORD give different passwords; remove one of them`,
     )
   values.setValue(flagRow('require-auth')!, true)
   values.setValue(flagRow('join-password')!, password)
+  const message =
+    "requiring authentication; if it is disabled, this sets root's password and enables it for the whole cluster"
+  return [
+    note('warn', message, {
+      'variable-name': variable,
+      'to-undo': 'restart without the variable, and run "etcdctl --user root auth disable"',
+    }),
+  ]
 }
 
 /** Like every variable, it has no effect beside a configuration file. @throws ConfigError unless the file says the same */
@@ -54,6 +69,11 @@ function readRootPassword(env: Environment, readFile: ReadFile): RootPassword | 
     throw new ConfigError(
       `${ROOT_PASSWORD_VARIABLE} and ${variable} give different passwords; unset one of them`,
     )
+  // Once it is stored, nobody would know the password.
+  if (password !== withoutWrapping(password))
+    throw new ConfigError(
+      `the password of ${variable} has quotes, spaces or a line ending around it; remove them`,
+    )
   if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX)
     throw new ConfigError(`${variable} needs a password of at most ${PASSWORD_BYTES_MAX} bytes`)
   return { variable, password }
@@ -73,7 +93,9 @@ function readPasswordFile(path: string, readFile: ReadFile): string {
 }
 
 function checkSpelling(values: FlagValues, env: Environment): void {
-  const variable = Object.keys(env).find((name) => MISSPELT.test(name) && env[name])
+  const variable = Object.keys(env).find(
+    (name) => name.startsWith('ETCD_') && meansRootPassword(name) && env[name],
+  )
   if (variable === undefined || values.get('require-auth')) return
   throw new ConfigError(
     `${variable} would enable authentication, but is not a variable of etcd; ` +

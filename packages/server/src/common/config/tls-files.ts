@@ -81,5 +81,21 @@ function warnings(field: string, urls: readonly EndpointUrl[], tls: TlsConfig): 
             ),
           ]
         : []),
+      ...(!tls.clientCertAuth && restrictsCertificates(tls)
+        ? [
+            note('warn', 'scheme is HTTP, so the CA, the allowed names and the CRL do not apply', {
+              [field]: url.text,
+            }),
+          ]
+        : []),
     ])
+}
+
+function restrictsCertificates({
+  trustedCaFile,
+  crlFile,
+  allowedCommonNames,
+  allowedHostnames,
+}: TlsConfig): boolean {
+  return trustedCaFile !== '' || crlFile !== '' || allowedCommonNames.length + allowedHostnames.length > 0
 }
