@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { parseServerArguments, startMember } from '@etcd-ts/server'
@@ -19,6 +20,7 @@ import {
   skipWithout,
 } from '@etcd-ts/testkit'
 import { QUICK_PASSWORDS, addUser, enableAuth, signIn } from './users.ts'
+import { httpSender } from './wires.ts'
 
 const { AuthService, ClusterService } = etcdserverpb
 const etcd34 = findEtcd('3.4')
@@ -197,4 +199,22 @@ void test('the peer port promotes a learner for root or for a member, and for no
     const { members } = await leader.grpc.call(ClusterService.MemberList, {})
     return members.some(({ isLearner }) => isLearner) ? undefined : true
   })
+})
+
+void test('a write keeps its body while the member catches up to authorize it', async (t) => {
+  const { clientUrl } = await ServerProcess.start(t, { flags: [QUICK_PASSWORDS] })
+  const headers = { 'content-type': 'application/json' }
+  await fetch(`${clientUrl}/v2/auth/users/root`, {
+    method: 'PUT',
+    headers,
+    body: '{"user":"root","password":"root"}',
+  })
+  // On a new connection, which the parser for plain requests serves.
+  const send = httpSender(t, { endpoint: new URL(clientUrl).host })
+  const form = { 'content-type': 'application/x-www-form-urlencoded' }
+  for (const method of ['PUT', 'POST'])
+    assert.match(
+      await text(await send(method, `/v2/keys/${method}`, { headers: form, body: 'value=1' })),
+      /"value":"1"/,
+    )
 })

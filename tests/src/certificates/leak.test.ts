@@ -21,7 +21,11 @@ void test('a chain that is sent out of order is read once, however often a clien
     const client = connect({ host: '127.0.0.1', port, cert, key, rejectUnauthorized: false })
     const [socket] = (await once(server, 'secureConnection')) as [TLSSocket]
     for (const end of [client, socket]) freeAfter(t, () => void end.on('error', () => undefined).destroy())
-    return verifyHandshake(socket, { cas, role: 'client', revokedSerials: new Set(revoked) }).length
+    return verifyHandshake(socket, {
+      cas,
+      role: 'client',
+      revokedSerials: new Map(revoked.map((serial) => [serial, new Set([''])])),
+    }).length
   }
   assert.deepEqual([await verify(), await verify()], [4, 4])
   for (const serial of [1n, 2n, 3n]) await assert.rejects(verify(serial), /revoked/)

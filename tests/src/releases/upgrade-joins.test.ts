@@ -10,8 +10,10 @@ import {
   type ServerOptions,
   type ServerProgram,
   eventually,
+  findEtcd,
   freeAfter,
   reservePorts,
+  skipWithout,
 } from '@etcd-ts/testkit'
 import { Deployment, type Settings } from '../auth/listener-settings.ts'
 import { addUser, enableAuth } from '../auth/users.ts'
@@ -118,3 +120,16 @@ void test('a member that cannot verify the client URLs says which settings it ne
   await startWaiting(joiner, /--trusted-ca-file.*SSL_CERT_FILE.*less protected than the client URLs/)
   assert.ok(!sentToPeerPort().includes(PASSWORD))
 })
+
+const etcd34 = findEtcd('3.4')?.server
+void test(
+  'a member joins etcd 3.4, which lists its members for anybody, through the client URLs',
+  { skip: skipWithout(etcd34, 'etcd 3.4') },
+  async (t) => {
+    const settings = { client: 'certificates', peer: 'plain' } as const
+    const { createJoiner, sentToPeerPort } = await startCluster(t, settings, true, etcd34!)
+    await (await createJoiner({ flags: CREDENTIALS })).start(SOON_MS)
+    const login = etcdserverpb.AuthService.Authenticate.request.encode({ name: PASSWORD, password: PASSWORD })
+    assert.ok(!sentToPeerPort().includes(Buffer.from(login).toString('latin1')))
+  },
+)

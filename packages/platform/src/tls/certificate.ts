@@ -106,7 +106,7 @@ export function parseCertificate(bytes: Buffer): Certificate {
   }
 }
 
-export function isSelfIssued({ subject, issuer }: Certificate): boolean {
+export function isSelfIssued({ subject, issuer }: Pick<Certificate, 'subject' | 'issuer'>): boolean {
   return subject.id === issuer.id
 }
 

@@ -5,9 +5,15 @@ import { type Chain, type ChainRules, findChain } from './chain.ts'
 import { hostMismatch } from './general-names.ts'
 import { unpooledCopy } from '../unpooled.ts'
 
+/** The serial numbers in CRLs, each with the `DistinguishedName.id` of the issuers of its lists. */
+export type RevokedSerials = ReadonlyMap<bigint, ReadonlySet<string>>
+
+/** What a CRL needs to know of a certificate. */
+export type Revocable = Pick<Certificate, 'serial' | 'subject' | 'issuer'>
+
 export interface HandshakeRules extends Omit<ChainRules, 'nowMs'> {
   /** Default: none. */
-  readonly revokedSerials?: ReadonlySet<bigint>
+  readonly revokedSerials?: RevokedSerials
 }
 
 /** Call once per socket, after the handshake. @returns the chain to a trusted CA @throws CertificateError */
@@ -33,7 +39,7 @@ export function verifyHandshake(socket: TLSSocket, rules: HandshakeRules): Chain
 
   // etcd compares serial numbers regardless of issuer, so a root CA counts as revoked only if the remote side sent
   // it.
-  const revoked = [...(sent ?? linked), ...chain].filter(({ serial }) => revokedSerials?.has(serial))
+  const revoked = [...(sent ?? linked), ...chain].filter((each) => isRevoked(each, revokedSerials))
   for (const certificate of revoked) {
     const isRoot = isSelfIssued(certificate) && cas.has(certificate)
     if (isRoot && !(sent ??= sentCertificates(socket)).some(({ bytes }) => bytes.equals(certificate.bytes)))
@@ -48,9 +54,20 @@ export function revokedText(serial: bigint): string {
   return `transport: certificate serial ${serial.toString(16)} revoked`
 }
 
-/** The serial numbers by which a CRL revokes a verified chain. A root's is left out: it may equal that of another leaf. */
-export function revocableSerials([leaf, ...issuers]: Chain): bigint[] {
-  return [leaf, ...issuers.filter((issuer) => !isSelfIssued(issuer))].map(({ serial }) => serial)
+/**
+ * As in etcd, any list counts, whatever its issuer. The exception is an intermediate CA's own list: it names the certificates that
+ * this CA has issued, the first of which often has the CA's serial number too.
+ */
+export function isRevoked(certificate: Revocable, revoked: RevokedSerials | undefined): boolean {
+  const issuers = revoked?.get(certificate.serial)
+  if (issuers === undefined) return false
+  return isSelfIssued(certificate) || [...issuers].some((id) => id !== certificate.subject.id)
+}
+
+/** The certificates by which a CRL revokes a verified chain. A root is left out: its serial number may equal that of another leaf. */
+export function revocablesOf([leaf, ...issuers]: Chain): Revocable[] {
+  const certificates = [leaf, ...issuers.filter((issuer) => !isSelfIssued(issuer))]
+  return certificates.map(({ serial, subject, issuer }) => ({ serial, subject, issuer }))
 }
 
 /** The issuers last sent with a leaf, cached because `sentCertificates` leaks memory on every call. */

@@ -6,8 +6,11 @@ export { type ClientTlsOptions, TlsDialer, type TlsTarget, dialerOf } from './di
 export { canonicalIp, hostMismatch } from './general-names.ts'
 export {
   type AllowedNames,
+  type Revocable,
+  type RevokedSerials,
   hasAllowedName,
-  revocableSerials,
+  isRevoked,
+  revocablesOf,
   revokedText,
   verifyAllowedName,
   verifyHandshake,

@@ -93,6 +93,8 @@ export class PlainRequest extends EventEmitter implements HttpRequest {
   readonly url: string
   readonly headers: IncomingHttpHeaders
   readonly socket: Socket
+  /** Kept for a handler that waits for something else before it adds its listeners. */
+  #unread: Buffer | undefined
 
   constructor({ method, url, headers }: PlainHead, socket: Socket) {
     super()
@@ -103,7 +105,15 @@ export class PlainRequest extends EventEmitter implements HttpRequest {
   }
 
   emitBody(body: Buffer): void {
+    this.#unread = this.listenerCount('end') === 0 ? body : undefined
+    if (this.#unread !== undefined) return
     if (body.length > 0) this.emit('data', body)
     this.emit('end')
+  }
+
+  override on(event: 'data' | 'end', listener: (chunk: Buffer) => void): this {
+    super.on(event, listener)
+    if (this.#unread !== undefined) this.emitBody(this.#unread)
+    return this
   }
 }

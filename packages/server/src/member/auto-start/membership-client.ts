@@ -14,7 +14,7 @@ const TIMEOUT_MS = 5000
 export const RECOVER_ADVICE =
   'if a majority of the members has lost its data, stop all and run "etcdutl recover", with any --wal-dir (docs/operations/recovery.md), or restart all with --restore-from=members and their cluster-id as --replace-cluster'
 const CLIENT_FLAGS =
-  'check --trusted-ca-file and --client-cert-file (default: --cert-file), or SSL_CERT_FILE if clients need no certificate'
+  "check --trusted-ca-file, --client-cert-file with --client-key-file (default: --cert-file), and that the others allow that certificate's name; or SSL_CERT_FILE if clients need no certificate"
 const TLS_ADVICE = `a TLS handshake failed: for client URLs, ${CLIENT_FLAGS}`
 /** Why a peer URL cannot be used. Both ends say it, so that the log of an older member has the advice too. */
 export const WEAK_PEER_URL = `this peer URL is less protected than the client URLs, so a member must join through those: ${CLIENT_FLAGS}`
@@ -43,11 +43,15 @@ export interface Contact {
   call<Init, Response>(method: Rpc<Init, Response>, request: Init): Promise<Response>
 }
 
-interface Endpoint {
+interface Route {
   readonly url: string
-  readonly connection: Connection
+  readonly kind: UrlKind
   /** Why the password must not be sent there. Undefined if it may. */
   readonly weakness: string | undefined
+}
+
+interface Endpoint extends Route {
+  readonly connection: Connection
   clusterId: bigint
   token: string | undefined
 }
@@ -75,12 +79,14 @@ export class MembershipClient {
    */
   async contact(clusterId: bigint, members: readonly Member[]): Promise<Contact> {
     const errors: unknown[] = []
-    for (const kind of ['peer', 'client'] as const) {
-      const urls = new Map(members.flatMap((member) => member[`${kind}Urls`].map((url) => [url, member])))
+    const [peers, clients] = [this.#routesTo(members, 'peer'), this.#routesTo(members, 'client')]
+    // etcd 3.4 lists its members for anybody, so a response does not show that the password will not be needed.
+    const isWeak = ({ weakness }: Route): boolean =>
+      weakness !== undefined && this.#config.joinPassword !== ''
+    const strong = [peers, clients].map((routes) => routes.filter((route) => !isWeak(route)))
+    for (const routes of [...strong, [...peers, ...clients].filter(isWeak)]) {
       try {
-        return await Promise.any(
-          [...urls].map(([url, member]) => this.#contactAt(this.#endpointOf(clusterId, member, url, kind))),
-        )
+        return await Promise.any(routes.map((route) => this.#contactAt(clusterId, route)))
       } catch (error) {
         errors.push(...((error as AggregateError).errors as unknown[]))
       }
@@ -91,17 +97,9 @@ export class MembershipClient {
     throw new Error(`no member with a quorum responds; ${adviceOn(causes)}: ${causes}`)
   }
 
-  #endpointOf(clusterId: bigint, member: Member, url: string, kind: UrlKind): Endpoint {
-    const endpoint = this.#endpoints.get(url) ?? {
-      url,
-      connection: this.#ports.connect(url, kind),
-      weakness: this.#weaknessOf(member, url, kind),
-      clusterId,
-      token: undefined,
-    }
-    endpoint.clusterId = clusterId
-    this.#endpoints.set(url, endpoint)
-    return endpoint
+  #routesTo(members: readonly Member[], kind: UrlKind): Route[] {
+    const urls = new Map(members.flatMap((member) => member[`${kind}Urls`].map((url) => [url, member])))
+    return [...urls].map(([url, member]) => ({ url, kind, weakness: this.#weaknessOf(member, url, kind) }))
   }
 
   #weaknessOf({ clientUrls }: Member, url: string, kind: UrlKind): string | undefined {
@@ -112,10 +110,19 @@ export class MembershipClient {
       : 'the password goes only to its https client URLs'
   }
 
-  async #contactAt(endpoint: Endpoint): Promise<Contact> {
+  async #contactAt(clusterId: bigint, route: Route): Promise<Contact> {
+    const { url, kind } = route
+    const endpoint = this.#endpoints.get(url) ?? {
+      ...route,
+      connection: this.#ports.connect(url, kind),
+      clusterId,
+      token: undefined,
+    }
+    endpoint.clusterId = clusterId
+    this.#endpoints.set(url, endpoint)
     const call: Contact['call'] = (method, request) => this.#call(endpoint, method, request)
     const { members } = await call(ClusterService.MemberList, { linearizable: true })
-    return { clusterId: endpoint.clusterId, members, call }
+    return { clusterId, members, call }
   }
 
   /** The password is sent only to a member that has asked for a user, and as well protected as a client would send it. */

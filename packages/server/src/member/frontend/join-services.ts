@@ -11,7 +11,8 @@ import {
   TrustedCas,
   findChain,
   hasAllowedName,
-  revocableSerials,
+  isRevoked,
+  revocablesOf,
 } from '@etcd-ts/platform/tls'
 import { peerProtectsSecrets } from '../../consensus/membership/peer-secrets.ts'
 import { setVerifiedNames } from '../../state-machine/auth/common-name.ts'
@@ -71,7 +72,7 @@ function standingOf(socket: Socket, clientTls: CurrentTls | undefined, { parts }
   const chain = findChain(sent, { cas: TrustedCas.of(rules.ca), role: 'client', nowMs: parts.clock.wallMs() })
   if (chain instanceof CertificateError) return 'member'
   const revoked = clientTls?.crl?.current
-  if (revocableSerials(chain).some((serial) => revoked?.has(serial))) return 'stranger'
+  if (revocablesOf(chain).some((each) => isRevoked(each, revoked))) return 'stranger'
   if (hasAllowedName(chain[0], rules)) return 'client'
   const { allowedCommonNames, allowedHostnames } = parts.config.peerTls
   return allowedCommonNames.length + allowedHostnames.length > 0 ? 'member' : 'stranger'

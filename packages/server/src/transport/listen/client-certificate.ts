@@ -7,6 +7,7 @@ import {
   type Certificate,
   CertificateError,
   type Chain,
+  type RevokedSerials,
   type TrustedCas,
   canonicalIp,
   hostMismatch,
@@ -46,7 +47,7 @@ export async function verifyClient(
   socket: TLSSocket,
   rules: ClientCertificateRules,
   cas: TrustedCas,
-  revokedSerials: ReadonlySet<bigint>,
+  revokedSerials: RevokedSerials,
 ): Promise<Chain> {
   const chain = verifyHandshake(socket, { cas, role: 'client', revokedSerials })
   const [leaf] = chain

@@ -10,29 +10,34 @@
  */
 
 import { derIn } from '@etcd-ts/platform'
-import { DerReader, Tag } from '@etcd-ts/platform/tls'
+import { DerReader, type RevokedSerials, Tag } from '@etcd-ts/platform/tls'
 
 /** The serial numbers of all CRLs in a file. @throws Error if it has no CRL, or a malformed one */
-export function revokedSerials(file: Uint8Array): ReadonlySet<bigint> {
+export function revokedSerials(file: Uint8Array): RevokedSerials {
   const lists = derIn(file, 'revocation list')
   try {
-    return new Set(lists.flatMap(serialsOf))
+    const revoked = new Map<bigint, Set<string>>()
+    for (const { issuerId, serials } of lists.map(parseList))
+      for (const serial of serials)
+        revoked.set(serial, (revoked.get(serial) ?? new Set<string>()).add(issuerId))
+    return revoked
   } catch (error) {
     throw new Error('the revocation list is malformed, or is neither PEM nor DER', { cause: error })
   }
 }
 
-function serialsOf(list: Buffer): bigint[] {
+function parseList(list: Buffer): { issuerId: string; serials: bigint[] } {
   const fields = new DerReader(list).enter().enter()
   fields.optional(Tag.Integer)
   fields.read(Tag.Sequence)
-  fields.read(Tag.Sequence)
+  const issuerId = fields.read(Tag.Sequence).content.toString('hex')
   fields.time()
   if (fields.isNext(Tag.UtcTime) || fields.isNext(Tag.GeneralizedTime)) fields.read()
-  if (!fields.isNext(Tag.Sequence)) return []
+  if (!fields.isNext(Tag.Sequence)) return { issuerId, serials: [] }
   // Avoid the strict `integer`: a serial that a tool encoded with an extra or missing zero byte must still be
   // revoked.
-  return fields
+  const serials = fields
     .enter()
     .each((entries) => BigInt(`0x${entries.enter().read(Tag.Integer).content.toString('hex')}`))
+  return { issuerId, serials }
 }

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import { type Server, type TLSSocket, createServer } from 'node:tls'
 import { messageOf, systemClock } from '@etcd-ts/platform'
 import { destroyWhenReset, isReset, underlyingSocket } from '@etcd-ts/platform/sockets'
-import { CertificateError, TrustedCas, revocableSerials, revokedText } from '@etcd-ts/platform/tls'
+import { CertificateError, TrustedCas, revocablesOf, revokedText } from '@etcd-ts/platform/tls'
 import { setVerifiedNames } from '../../state-machine/auth/common-name.ts'
 import { BAD_CERTIFICATE_HEADER, peerErrorText } from '../peer/dial-error.ts'
 import { verifyClient } from './client-certificate.ts'
@@ -155,12 +155,12 @@ export class TlsGate {
     if (rules === undefined) return undefined
     try {
       this.#cas ??= TrustedCas.of(rules.ca)
-      const chain = await verifyClient(socket, rules, this.#cas, this.#revocations?.refresh() ?? new Set())
+      const chain = await verifyClient(socket, rules, this.#cas, this.#revocations?.refresh() ?? new Map())
       setVerifiedNames(
         socket,
         chain.map(({ subject }) => subject.commonName),
       )
-      this.#revocations?.track(socket, revocableSerials(chain))
+      this.#revocations?.track(socket, revocablesOf(chain))
       return undefined
     } catch (error) {
       const subject = error instanceof CertificateError ? error.subject : undefined
