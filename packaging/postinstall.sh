@@ -8,10 +8,11 @@ getent passwd etcd >/dev/null ||
   useradd --system --gid etcd --home-dir /var/lib/etcd --no-create-home --shell /usr/sbin/nologin etcd
 # The package does not own this directory, so that no removal touches it. An empty one may be a newly mounted disk.
 [ -n "$(ls -A --ignore=lost+found /var/lib/etcd 2>/dev/null)" ] || install -d -o etcd -g etcd -m 700 /var/lib/etcd
-# An existing file keeps its mode, and can hold root's password. A group that an operator has chosen keeps its access.
+# An existing file keeps its mode, and can hold root's password. Its group and its ACL keep their access.
 for settings in /etc/default/etcd /etc/default/etcd.dpkg-old /etc/default/etcd.rpmsave /etc/default/etcd.rpmorig; do
-  [ -f $settings ] || continue
-  if [ "$(stat -L -c %g $settings)" = 0 ]; then chmod go= $settings; else chmod o= $settings; fi
+  [ -n "$(find -L $settings -maxdepth 0 -perm -o=r 2>/dev/null)" ] || continue
+  echo "$settings may hold a password, so other users can no longer read it"
+  chmod o= $settings || true
 done
 # On some releases, the removal of etcd-server has masked the unit. This leaves an operator's own mask.
 [ "$1" != configure ] || deb-systemd-helper unmask etcd.service >/dev/null 2>&1 || true

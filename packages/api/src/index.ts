@@ -41,6 +41,7 @@ export { compareEnds, isOpenEnd } from './range-ends.ts'
 export {
   REDACTED,
   withoutAddressPasswords,
+  withoutEndpointPassword,
   withoutLikelySecret,
   withoutUrlPasswords,
   withoutUserPassword,

@@ -4,7 +4,10 @@ import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { ServerProcess, makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
+import { inspect } from 'node:util'
+import { Etcd } from '@etcd-ts/client'
+import { startMember } from '@etcd-ts/server'
+import { ServerProcess, makeTempDir, reservePort, repositoryRoot } from '@etcd-ts/testkit'
 
 const SECRET = 'hunter2'
 
@@ -87,4 +90,24 @@ void test('errors in a configuration file do not repeat them', async (t) => {
     writeFileSync(join(cwd, 'c.yml'), yaml)
     assertRedacted(await output(cwd, 'etcd --config-file=c.yml'), /failed to verify flags/)
   }
+})
+
+void test('the client and an embedded member keep them out of their logs and errors', async (t) => {
+  const lines: string[] = []
+  const write = (...parts: unknown[]): void => void lines.push(inspect(parts))
+  const logger = { debug: write, info: write, warn: write, error: write }
+  const endpoint = `http://user:${SECRET}@127.0.0.1:${await reservePort(t)}`
+  const etcd = new Etcd({ endpoints: [endpoint], logger, timeoutMs: 500 })
+  await etcd.get('a').catch(write)
+  await etcd.close()
+  for (const options of [{ endpoints: `${endpoint}0` }, { credentials: `root:${SECRET}` }])
+    assert.throws(
+      () => new Etcd(options as never),
+      (error) => !inspect(error).includes(SECRET),
+    )
+  assertRedacted(lines.splice(0).join('\n'), /user:<redacted>@127/)
+
+  const member = await startMember({ advertiseClientUrls: [endpoint], logger })
+  await member.close()
+  assertRedacted(lines.join('\n'), /user:<redacted>@127/)
 })

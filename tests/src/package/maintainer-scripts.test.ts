@@ -44,8 +44,7 @@ void test('the Debian package, with an enabled unit', async (t) => {
     mkdirSync(join(cwd, 'etc/default'), { recursive: true })
     writeFileSync(settings, 'ETCD_JOIN_PASSWORD=secret\n', { mode: 0o644 })
     run('postinstall', 'configure', '0.1.0')
-    const { mode, gid } = statSync(settings)
-    assert.equal(mode & 0o777, gid === 0 ? 0o600 : 0o640)
+    assert.equal(statSync(settings).mode & 0o777, 0o640)
   })
 
   await t.test('does not overwrite an edited unit of etcd-server', () => {

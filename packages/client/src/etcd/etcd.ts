@@ -1,3 +1,4 @@
+import { withoutEndpointPassword } from '@etcd-ts/api'
 import { Client, CLIENT_SETTINGS, type ClientOptions } from '../core/client.ts'
 import { isRecord } from '../options/kinds.ts'
 import type { WithoutHosts } from '../options/settings.ts'
@@ -76,6 +77,6 @@ function withDefaultPort(text: string): string {
   const { host, port } = parseEndpoint(whole)
   if (host !== '' && port > 0 && port <= PORT_MAX) return whole
   throw new TypeError(
-    `${JSON.stringify(text)} is not a valid endpoint; examples: localhost, 10.0.0.1:2379, [::1]:2379, https://example.com:2379`,
+    `${JSON.stringify(withoutEndpointPassword(text))} is not a valid endpoint; examples: localhost, 10.0.0.1:2379, [::1]:2379, https://example.com:2379`,
   )
 }

@@ -40,7 +40,8 @@ export class Shape {
    */
   check(given: unknown): void {
     if (given === undefined) return
-    if (!isRecord(given)) throw new TypeError(`${this.#place} must be an object, not ${describe(given)}`)
+    if (!isRecord(given))
+      throw new TypeError(`${this.#place} must be an object, not ${shown(this.#place, given)}`)
     // Read by name, because `for...in` misses the getters of a class.
     for (const [word, replacement] of this.#removed)
       if ((given[word] ?? null) !== null)
@@ -73,8 +74,16 @@ export class Shape {
     if (kind instanceof Shape) return kind.check(value || undefined)
     if (typeof kind === 'string' ? KINDS[kind].has(value) : value === null || kind.includes(value)) return
     const expected = typeof kind === 'string' ? KINDS[kind].text : `one of ${kind.map(describe).join(', ')}`
-    throw new TypeError(`"${word}" in ${this.#place} must be ${expected}, not ${describe(value)}`)
+    throw new TypeError(`"${word}" in ${this.#place} must be ${expected}, not ${shown(word, value)}`)
   }
+}
+
+/** Describes a wrong value, but only by its type if it may be a secret. */
+function shown(name: string, value: unknown): string {
+  const isPlain = typeof value === 'string' || typeof value === 'number'
+  return isPlain && /^(?:credentials|password|token|passphrase)$/.test(name)
+    ? `a ${typeof value}`
+    : describe(value)
 }
 
 /**

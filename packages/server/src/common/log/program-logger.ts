@@ -1,3 +1,4 @@
+import { withoutUrlPasswords } from '@etcd-ts/api'
 import { type LogLevel, logLevels } from '../config/log-settings.ts'
 import type { LogFields, Logger } from './logger.ts'
 
@@ -13,7 +14,7 @@ export interface ProgramLogger {
 export function loggerInto(target: ProgramLogger, level: LogLevel): Logger {
   const isEnabled = (of: LogLevel): boolean => logLevels.indexOf(of) >= logLevels.indexOf(level)
   const writer = (of: LogLevel, into: keyof ProgramLogger): Logger['info'] =>
-    isEnabled(of) ? (message, fields = {}) => target[into](message, fields) : () => undefined
+    isEnabled(of) ? (message, fields = {}) => target[into](message, redacted(fields)) : () => undefined
   const logger: Logger = {
     debug: writer('debug', 'debug'),
     info: writer('info', 'info'),
@@ -25,4 +26,10 @@ export function loggerInto(target: ProgramLogger, level: LogLevel): Logger {
     child: () => logger,
   }
   return logger
+}
+
+function redacted(fields: LogFields): LogFields {
+  const shown = (value: unknown): unknown =>
+    typeof value === 'string' ? withoutUrlPasswords(value) : Array.isArray(value) ? value.map(shown) : value
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, shown(value)]))
 }

@@ -50,7 +50,7 @@ export class Authority {
     const time = der(0x17, Buffer.from('200101000000Z'))
     const entries = serials.map((serial) => der(0x30, der(0x02, Buffer.from([serial])), time))
     const algorithm = der(0x30, objectId('1.2.840.10045.4.3.2'))
-    const name = der(0x30)
+    const name = der(0x30, der(0x31, der(0x30, objectId('2.5.4.3'), der(0x0c, Buffer.from(this.#name)))))
     const list = serials.length === 0 ? [] : [der(0x30, ...entries)]
     const fields = der(0x30, der(0x02, Buffer.from([1])), algorithm, name, time, time, ...list)
     const signature = der(0x03, Buffer.alloc(1), sign('sha256', fields, this.#key))
