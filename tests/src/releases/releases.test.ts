@@ -19,7 +19,8 @@ void suite('releases of etcd', { skip, concurrency: 2 }, () => {
     void test(`a stopped member of ${release} goes on`, options, async (t) => {
       const { facts, dataDir } = unpack(t, release)
       const { v2, ...expected } = facts
-      const server = await ServerProcess.start(t, { dataDir })
+      // The data has authentication enabled, which closes the v2 API by default.
+      const server = await ServerProcess.start(t, { dataDir, flags: ['--enable-v2'] })
       assert.deepEqual(await factsOf(t, server), expected)
       if (v2 !== undefined) assert.deepEqual(await v2KeysOf(server), v2)
       await server.restart()
