@@ -7,6 +7,8 @@ export interface HttpRequest {
   readonly method?: string | undefined
   readonly url?: string | undefined
   readonly headers: IncomingHttpHeaders
+  /** Names and values in turn, as the client spelled them. */
+  readonly rawHeaders: readonly string[]
   readonly socket: Socket
   on(event: 'data', listener: (chunk: Buffer) => void): unknown
   on(event: 'end', listener: () => void): unknown

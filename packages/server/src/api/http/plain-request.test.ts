@@ -13,6 +13,7 @@ void test('a plain request is read up to its body', () => {
     'PUT /v2/keys/a%20b?ttl=5 HTTP/1.1\r\nHost: x:2379\r\nContent-Length: 7\r\naccept:\t*/* \r\n\r\n'
   assert.deepEqual(parse(`${head}value=1GET`), {
     method: 'PUT',
+    rawHeaders: ['Host', 'x:2379', 'Content-Length', '7', 'accept', '*/*'],
     url: '/v2/keys/a%20b?ttl=5',
     headers: { host: 'x:2379', 'content-length': '7', accept: '*/*' },
     headBytes: head.length,

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net'
 import type { HttpRequest } from './messages.ts'
 
 /** The request line and headers. */
-export interface PlainHead extends Pick<PlainFields, 'headers' | 'bodyBytes'> {
+export interface PlainHead extends Pick<PlainFields, 'headers' | 'rawHeaders' | 'bodyBytes'> {
   readonly method: string
   readonly url: string
   /** Size of the head, including the empty line. */
@@ -19,6 +19,7 @@ interface PlainFields {
   /** The raw header block. */
   readonly text: string
   readonly headers: IncomingHttpHeaders
+  readonly rawHeaders: readonly string[]
   readonly bodyBytes: number
 }
 
@@ -58,30 +59,32 @@ export class PlainHeads {
     const fields = text === this.#last?.text ? this.#last : parseFields(text)
     if (fields === undefined) return undefined
     this.#last = fields
-    const { headers, bodyBytes } = fields
-    return { method, url, headers, headBytes: end + END_OF_HEAD.length, bodyBytes }
+    const { headers, rawHeaders, bodyBytes } = fields
+    return { method, url, headers, rawHeaders, headBytes: end + END_OF_HEAD.length, bodyBytes }
   }
 }
 
 /** @returns undefined if the request is not plain */
 function parseFields(text: string): PlainFields | undefined {
   const headers: IncomingHttpHeaders = {}
-  for (const line of text.split('\r\n')) if (!addField(headers, line)) return undefined
+  const rawHeaders: string[] = []
+  for (const line of text.split('\r\n')) if (!addField(headers, rawHeaders, line)) return undefined
   if (headers.host === undefined) return undefined
   if (headers.connection !== undefined && headers.connection.toLowerCase() !== 'keep-alive') return undefined
   const length = headers['content-length'] ?? '0'
   if (!/^\d{1,6}$/.test(length)) return undefined
   const bodyBytes = Number(length)
-  return bodyBytes > PLAIN_BODY_BYTES_MAX ? undefined : { text, headers, bodyBytes }
+  return bodyBytes > PLAIN_BODY_BYTES_MAX ? undefined : { text, headers, rawHeaders, bodyBytes }
 }
 
 /** @returns false if the line is malformed or the header requires node:http */
-function addField(headers: IncomingHttpHeaders, line: string): boolean {
+function addField(headers: IncomingHttpHeaders, rawHeaders: string[], line: string): boolean {
   const colon = line.indexOf(':')
   const name = line.slice(0, Math.max(colon, 0)).toLowerCase()
   if (!NAME.test(name) || NOT_PLAIN.has(name)) return false
   if (BAD_VALUE.test(line)) return false
   const value = line.slice(colon + 1).trim()
+  rawHeaders.push(line.slice(0, colon), value)
   if (headers[name] === undefined) headers[name] = value
   else if (SINGLE.has(name)) return false
   return true
@@ -92,13 +95,15 @@ export class PlainRequest extends EventEmitter implements HttpRequest {
   readonly method: string
   readonly url: string
   readonly headers: IncomingHttpHeaders
+  readonly rawHeaders: readonly string[]
   readonly socket: Socket
 
-  constructor({ method, url, headers }: PlainHead, socket: Socket) {
+  constructor({ method, url, headers, rawHeaders }: PlainHead, socket: Socket) {
     super()
     this.method = method
     this.url = url
     this.headers = headers
+    this.rawHeaders = rawHeaders
     this.socket = socket
   }
 
