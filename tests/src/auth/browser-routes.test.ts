@@ -1,5 +1,6 @@
 // With default flags, no route of any listener serves a foreign page or a rebound name, and programs notice nothing.
 import assert from 'node:assert/strict'
+import dns from 'node:dns'
 import { once } from 'node:events'
 import { type IncomingHttpHeaders, connect } from 'node:http2'
 import { after, before, test } from 'node:test'
@@ -48,7 +49,13 @@ const PAGES: readonly { readonly name: string; readonly status: number; readonly
   {
     name: 'a rebound page that poses as Deno behind a proxy',
     status: 421,
-    headers: { ...REBOUND, 'user-agent': 'Deno/2', 'accept-language': '*', 'x-forwarded-host': 'localhost' },
+    headers: {
+      ...REBOUND,
+      'user-agent': 'Deno/2',
+      'accept-language': '*',
+      priority: 'u=4',
+      'x-forwarded-host': 'localhost',
+    },
   },
   {
     name: 'a rebound page that hides its origin',
@@ -177,12 +184,20 @@ for (const listener of Object.keys(PATHS) as ListenerName[]) {
   for (const { name, status, headers } of PAGES)
     void test(`the ${listener} listener rejects ${name} on every route`, async (t) => {
       const port = ports[listener]
+      // A browser adds its origin to handshakes, and to all methods but GET and HEAD.
+      const withOrigin =
+        'sec-fetch-site' in headers ? headers : { origin: 'http://site.example:2379', ...headers }
       for (const path of paths) {
         const responses = await Promise.all([
           ...['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'OPTIONS'].map((method) =>
-            overHttp1(t, port, `${method} ${path}`, headers),
+            overHttp1(
+              t,
+              port,
+              `${method} ${path}`,
+              method === 'GET' || method === 'HEAD' ? headers : withOrigin,
+            ),
           ),
-          overHttp1(t, port, `GET ${path}`, { ...headers, ...HANDSHAKE }),
+          overHttp1(t, port, `GET ${path}`, { ...withOrigin, ...HANDSHAKE }),
         ])
         for (const response of responses) {
           assert.equal(statusOf(response), listener === 'peer' ? 403 : status, path)
@@ -232,6 +247,33 @@ void test('WebSocket libraries that send an Origin are served under any name', a
     const headers = { ...HANDSHAKE, host: 'etcd.example:2379', origin }
     assert.equal(statusOf(await overHttp1(t, ports.client, 'GET /v3/watch', headers)), 101, origin)
   }
+})
+
+void test('a WebSocket library with another Origin than Host is served only through a proxy', async (t) => {
+  const statusWith = async (headers: Headers): Promise<number> =>
+    statusOf(
+      await overHttp1(t, ports.client, 'GET /v3/watch', {
+        ...HANDSHAKE,
+        origin: 'http://front.example:8080',
+        ...headers,
+      }),
+    )
+  assert.equal(await statusWith({}), 403)
+  assert.equal(await statusWith({ host: 'front.example' }), 101)
+  assert.equal(await statusWith({ 'x-forwarded-for': '10.0.0.1' }), 101)
+  assert.equal(await statusWith({ 'x-forwarded-for': '10.0.0.1', ...BROWSER }), 403)
+})
+
+void test("Node's fetch and WebSocket are served under a public name", async (t) => {
+  const { lookup } = dns
+  t.mock.method(dns, 'lookup', (_: string, ...rest: [never]) => lookup('127.0.0.1', ...rest))
+  const url = `http://etcd.example:${ports.client}`
+  for (const target of [`${url}/v2/keys`, `${url}/health`, `http://etcd.example:${ports.peer}/version`])
+    assert.equal((await fetch(target)).status, 200, target)
+  assert.equal((await fetch(`${url}/v3/kv/range`, { method: 'POST', body: '{"key":"YQ=="}' })).status, 200)
+  const socket = new WebSocket(`${url}/v3/watch`)
+  await once(socket, 'open')
+  socket.close()
 })
 
 void test('a starting member shows its phase to the console of another', async (t) => {

@@ -15,7 +15,9 @@ const PUT = '{"key":"YQ=="}'
 /** The status of a handshake. */
 function webSocketStatus(endpoint: string, headers: Headers): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
-    const webSocket = new WebSocket(`ws://${endpoint}/v3/kv/put`, { headers })
+    const webSocket = new WebSocket(`ws://${endpoint}/v3/kv/put`, {
+      headers: { 'accept-language': 'en', ...headers },
+    })
     webSocket.on('error', reject)
     webSocket.on('unexpected-response', (_, response) => resolve(response.destroy().statusCode))
     webSocket.on('open', () => {

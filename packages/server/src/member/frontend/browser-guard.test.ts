@@ -19,6 +19,7 @@ function fromBrowser(headers: IncomingHttpHeaders, hasTls = false): HttpRequest 
   return {
     method: 'GET',
     socket,
+    rawHeaders: [],
     headers: { host: '10.0.0.9:2379', 'accept-language': 'en', ...headers },
   } as never
 }
@@ -67,6 +68,8 @@ const rows: readonly Row[] = [
   { name: 'a public name in --cors', headers: { host: 'app.example' }, rules: APP },
   { name: 'a public name in --host-whitelist', headers: REBOUND, rules: { hostWhitelist: ['site.example'] } },
   { name: 'a public name that a listed page calls', headers: { ...REBOUND, origin: 'http://app.example' }, rules: APP },
+  { name: 'a form without TLS from a page with TLS', headers: { ...REBOUND, origin: 'https://site.example:2379' }, status: 421 },
+  { name: 'a foreign page with a cached preflight', headers: { origin: 'https://site.example', 'sec-fetch-site': 'cross-site', 'x-etcd-same-origin': '1' }, status: 403 },
   { name: 'a fetch behind a proxy that ends TLS', headers: { ...REBOUND, 'sec-fetch-site': 'same-origin' } },
   { name: 'a WebSocket behind a proxy that ends TLS', headers: { ...REBOUND, origin: 'https://site.example:2379', upgrade: 'websocket' } },
 ]

@@ -1,5 +1,11 @@
 import { SAME_ORIGIN_HEADER } from '@etcd-ts/api'
-import { hostnameOf, mayBeBrowser, mayBePlainPageAt, pageOriginOf } from '../../api/http/browser-headers.ts'
+import {
+  hostnameOf,
+  isHandshake,
+  mayBeBrowser,
+  mayLackTls,
+  pageOriginOf,
+} from '../../api/http/browser-headers.ts'
 import { isConsoleModule } from '../../api/http/console.ts'
 import type { HttpRequest, HttpResponse } from '../../api/http/messages.ts'
 import { sendError } from '../../api/http/responses.ts'
@@ -41,7 +47,7 @@ export class BrowserGuard {
 
   /** Why a browser's request must not be served. Undefined for other programs. */
   rejectionOf(request: HttpRequest): Rejection | undefined {
-    if (!mayBeBrowser(request.headers)) return undefined
+    if (!mayBeBrowser(request)) return undefined
     if (this.#isForeign(request) && !isConsoleModule(request)) return FOREIGN_ORIGIN
     return this.#mayBeRebound(request) ? reboundName(request.headers.host ?? '') : undefined
   }
@@ -49,7 +55,7 @@ export class BrowserGuard {
   /** Sends the rejection, or else sets the headers that a browser needs. @returns whether it was rejected */
   rejects(request: HttpRequest, response: HttpResponse): boolean {
     const { headers } = request
-    if (!mayBeBrowser(headers)) return false
+    if (!mayBeBrowser(request)) return false
     const origin = pageOriginOf(headers)
     // Without TLS, a foreign page's <script> looks like the console's GET. It must not learn even the status.
     if (origin === undefined && !this.#allowsAll)
@@ -74,10 +80,10 @@ export class BrowserGuard {
   }
 
   /** Lets an allowed page read the response. Without `--cors`, other programs get etcd's `*`, which means nothing to them. */
-  addCorsHeaders({ headers }: HttpRequest, response: HttpResponse): void {
-    if (this.#allowsAll || (this.#cors.length === 0 && !mayBeBrowser(headers)))
+  addCorsHeaders(request: HttpRequest, response: HttpResponse): void {
+    if (this.#allowsAll || (this.#cors.length === 0 && !mayBeBrowser(request)))
       return allowReading(response, '*')
-    const origin = pageOriginOf(headers)
+    const origin = pageOriginOf(request.headers)
     if (origin === undefined || !this.#isAllowed(origin)) return
     allowReading(response, origin)
     response.setHeader('Vary', 'Origin')
@@ -109,22 +115,23 @@ export class BrowserGuard {
   /** A reverse proxy may have rewritten `Host`. Another origin cannot add headers without a preflight, which allows neither of these. */
   #isSameOrigin(origin: string, request: HttpRequest): boolean {
     const { headers } = request
-    return (
-      isOriginOfHost(origin, request) ||
-      origin.replace(/^https?:\/\//, '') === headers['x-forwarded-host'] ||
-      SAME_ORIGIN_HEADER in headers ||
-      this.#cookies.vouchFor(origin, headers.cookie)
-    )
+    if (isOriginOfHost(origin, request) || this.#cookies.vouchFor(origin, headers.cookie)) return true
+    // The browser's own word counts for more: it may have cached the preflight of an earlier server at this URL.
+    if ('sec-fetch-site' in headers && !isHandshake(headers)) return false
+    return origin.replace(/^https?:\/\//, '') === headers['x-forwarded-host'] || SAME_ORIGIN_HEADER in headers
   }
 
   /**
-   * With DNS rebinding, a site points its own name at this address, and so has the same origin. It can then add any header,
-   * so only `Host` counts. With TLS, the certificate does not match its name.
+   * With DNS rebinding, a site points its own name at this address, and so has the same origin. Its other origins can add any
+   * header too, by a preflight that the site has allowed before. So only `Host` counts.
+   * With TLS, the certificate does not match its name.
    */
   #mayBeRebound({ socket, headers }: HttpRequest): boolean {
     const name = hostnameOf(headers.host ?? '')
     if ('encrypted' in socket || this.#hosts.includes('*') || this.#hosts.includes(name)) return false
-    if (!mayBePlainPageAt(name, headers)) return false
+    if (!mayLackTls(headers)) return false
+    const origin = pageOriginOf(headers)
+    if (origin !== undefined && (this.#allowsAll || this.#isAllowed(origin))) return false
     const advertised = this.#members().flatMap(({ clientUrls, peerUrls }) => [...clientUrls, ...peerUrls])
     return !isOwnName([...advertised, ...this.#cors], name)
   }

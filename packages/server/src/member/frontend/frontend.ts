@@ -92,8 +92,7 @@ export class Frontend {
     this.#closeServers()
     const server = (this.#peerServer = createHttpServer((request, response) => {
       // A 404 would tell a peer that this member runs etcd. As always, browsers get no access to the peer protocol.
-      if (mayBeBrowser(request.headers) || !handle(request, response))
-        sendError(response, 503, this.#probes.reason)
+      if (mayBeBrowser(request) || !handle(request, response)) sendError(response, 503, this.#probes.reason)
     }, this.#parts))
     for (const listener of this.#listeners.peer)
       listener.serve((socket) =>
