@@ -2,7 +2,7 @@
  * The browser transport. It uses the JSON gateway: `fetch` for reads, and WebSockets for writes and streams. Requests
  * stay with one member until it fails or the health checks leave it, then fail over to the next.
  */
-import { SAME_ORIGIN_HEADER, errorReason, etcdserverpb } from '@etcd-ts/api'
+import { errorReason, etcdserverpb } from '@etcd-ts/api'
 import {
   type CallOptions,
   Code,
@@ -20,7 +20,7 @@ import type { EndpointProblem, UnavailableEndpoint } from '../core/sockets/endpo
 import { HealthChecks } from '../core/sockets/health-checks.ts'
 import { type CheckedCall, Health, type Report, reportOf } from '../core/sockets/health.ts'
 import { errorIn, GatewayMethod } from './gateway-method.ts'
-import { newSocket, opens, probe } from './open-socket.ts'
+import { OPEN_TIMEOUT_MS, newSocket, obtainCookies, opens, postHeaders, probe } from './open-socket.ts'
 import { WebConnection } from './web-connection.ts'
 import { WebStream } from './web-stream.ts'
 import { WriteSockets } from './write-sockets.ts'
@@ -200,8 +200,13 @@ export class WebTransport implements Transport {
     const { clock } = this.#options
     if (member.needsProbe && (await probe(url, token, signal, clock).catch(() => undefined)) === undefined)
       return undefined
-    const socket = newSocket(url, token)
-    const isOpen = await opens(socket, signal, clock)
+    const retryUntilMs = clock.monotonicMs() + OPEN_TIMEOUT_MS / 2
+    let socket = newSocket(url, token)
+    let isOpen = await opens(socket, signal, clock)
+    if (!isOpen && clock.monotonicMs() < retryUntilMs && (await obtainCookies(url, token, signal, clock))) {
+      socket = newSocket(url, token)
+      isOpen = await opens(socket, signal, clock)
+    }
     member.needsProbe = !isOpen && !signal.aborted
     return isOpen ? socket : undefined
   }
@@ -293,12 +298,7 @@ async function write(sockets: WriteSockets, request: UnaryRequest): Promise<Uint
 
 async function post({ endpoint, method, body, metadata, signal }: UnaryRequest): Promise<Uint8Array> {
   const authority = authorityOf(endpoint)
-  const token = metadata?.get('token')
-  const headers = {
-    'Content-Type': 'application/json',
-    ...(token !== undefined && { Authorization: token }),
-    ...(isOwnOrigin(endpoint) && { [SAME_ORIGIN_HEADER]: '1' }),
-  }
+  const headers = postHeaders(endpoint, metadata?.get('token'))
   let response: Response
   let text: string
   try {
@@ -310,12 +310,6 @@ async function post({ endpoint, method, body, metadata, signal }: UnaryRequest):
   const message = response.ok ? method.responseIn(text) : undefined
   if (message === undefined) throw errorIn(text, authority, response.status)
   return message
-}
-
-/** False outside browsers. */
-function isOwnOrigin(endpoint: string): boolean {
-  const { location } = globalThis as { readonly location?: { readonly origin: string } }
-  return location !== undefined && new URL(endpoint).origin === location.origin
 }
 
 /** Browsers hide the cause of a network error from scripts. */

@@ -5,7 +5,7 @@
 import { UNARY_SUBPROTOCOL } from '@etcd-ts/api'
 import { withAnySignal } from '../core/async.ts'
 import type { Clock } from '../core/clock.ts'
-import { OPEN_TIMEOUT_MS, newSocket, opens, probe } from './open-socket.ts'
+import { OPEN_TIMEOUT_MS, newSocket, obtainCookies, opens, probe } from './open-socket.ts'
 import { UnarySocket } from './unary-socket.ts'
 
 /** How long an endpoint counts as one without the subprotocol. It may be upgraded, or have failed only briefly. */
@@ -106,7 +106,10 @@ export class WriteSockets {
       }
       socket.close()
       signal.throwIfAborted()
-      if (left > 0 && clock.monotonicMs() < retryUntilMs) continue
+      if (left > 0 && clock.monotonicMs() < retryUntilMs) {
+        await obtainCookies(url, token, signal, clock)
+        continue
+      }
       if (this.#hasOpened) throw new Error('the WebSocket handshake has failed')
       break
     }
