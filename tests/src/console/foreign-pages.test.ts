@@ -3,9 +3,11 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { buildSync } from 'esbuild'
 import { Etcd } from '@etcd-ts/client'
-import { type Scope, ServerProcess, freeAfter, reservePort, tier } from '@etcd-ts/testkit'
+import { type Scope, ServerProcess, freeAfter, repositoryRoot, reservePort, tier } from '@etcd-ts/testkit'
 import type { Page } from 'playwright-core'
 import { openConsole, openPage, withoutBrowser } from './in-browser.ts'
 import { proxyBelow } from './reverse-proxy.ts'
@@ -71,6 +73,64 @@ void test('a foreign page and a rebound name achieve nothing', { skip }, async (
   await foreign.goto(`${rebound}/ui/`)
   await foreign.getByText(`add "${rebound}" to --cors`).waitFor()
 })
+
+void test('a preflight that a site has allowed before rebinding achieves nothing', { skip }, async (t) => {
+  const ports = { client: await reservePort(t), peer: await reservePort(t) }
+  const site = createServer((_, response) =>
+    response
+      .writeHead(200, {
+        'Access-Control-Allow-Origin': '*',
+        'Access-Control-Allow-Headers': '*',
+        'Access-Control-Max-Age': 7200,
+        Connection: 'close',
+      })
+      .end(),
+  )
+  await once(site.listen(ports.client, '127.0.0.1'), 'listening')
+  const page = await openPage(t, named(await startSite(t), 'a.site.example'))
+  const put = `fetch('http://b.site.example:${ports.client}/v3/kv/put', {
+    method: 'POST', headers: { 'X-Etcd-Same-Origin': '1' }, body: '{"key":"YQ=="}',
+  }).then(({ ok }) => ok, () => false)`
+  const wasAllowed = await page.evaluate(put)
+  site.close().closeAllConnections()
+  assert.equal(wasAllowed, true)
+  const etcd = new Etcd((await ServerProcess.start(t, { ports })).clientUrl)
+  freeAfter(t, () => etcd.close())
+  await page.evaluate(put)
+  assert.equal((await etcd.get('a')).value, undefined)
+})
+
+void test(
+  'the web client watches and writes without a cookie behind a proxy that rewrites Host',
+  { skip },
+  async (t) => {
+    const { url } = await start(t)
+    const front = named((await proxyBelow(t, '/etcd', url, { rewritesHost: true })).url, 'front.example')
+    const contents = "import { Etcd } from '@etcd-ts/client/web'; globalThis.Etcd = Etcd"
+    const stdin = { contents, resolveDir: join(repositoryRoot, 'tests') }
+    const page = await openPage(t, `${front}/version`)
+    await page.evaluate(buildSync({ stdin, bundle: true, write: false }).outputFiles[0]!.text)
+    const warnings: string[] = []
+    page.on('console', (message) => void (message.type() === 'warning' && warnings.push(message.text())))
+    await page.evaluate(
+      `globalThis.etcd = new Etcd({ endpoints: ['${front}'] }); etcd.put('a', '1').then(() => {})`,
+    )
+    assert.deepEqual(warnings, [])
+    // A restart of the member has the same effect.
+    await page.context().clearCookies()
+    await page.evaluate(
+      `void (async () => { for await (const _ of etcd.watch('a')) document.body.append('watched') })()`,
+    )
+    const writer = setInterval(
+      () => void fetch(`${url}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' }).catch(() => {}),
+      200,
+    )
+    await page
+      .getByText('watched')
+      .waitFor()
+      .finally(() => clearInterval(writer))
+  },
+)
 
 void test('a page on loopback uses the member, and any page may link to the console', { skip }, async (t) => {
   const { url, etcd } = await start(t)
@@ -144,6 +204,18 @@ void test(
         }),
       ),
     )
+    const front = named(
+      (await proxyBelow(t, '/etcd', servers[0]!.clientUrl, { rewritesHost: true })).url,
+      'front.example',
+    )
+    const aliased = await openPage(t, `${front}/version`)
+    let failures = 0
+    aliased.on('requestfailed', () => failures++)
+    await aliased.goto(`${front}/ui/`)
+    await aliased.getByText(`--cors=${new URL(front).origin}`).waitFor()
+    assert.ok(failures <= 4, `${failures} requests have failed`)
+    await aliased.close()
+
     const page = await openPage(t, `${urls[0]}/ui/`)
     await page.getByRole('heading', { name: 'All 3 members are healthy.' }).waitFor()
     await servers[0]!.kill()

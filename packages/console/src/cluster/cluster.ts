@@ -8,7 +8,7 @@ import { needsUser, request, session } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { withHashes } from './hashes.ts'
 import { type MemberView, idText, memberViewsOf } from './member-views.ts'
-import { isWorthAsking, noteReach } from './reach.ts'
+import { isAtAlias, isWorthAsking, noteReach, skipRejecting } from './reach.ts'
 
 export interface Cluster {
   readonly members: readonly MemberView[]
@@ -31,6 +31,8 @@ const PERIOD_MS = 3_000
 /** On the storage page, the user is waiting for the effect of a step. */
 const GUIDED_PERIOD_MS = 1_000
 const LIMITS = { timeoutMs: 2_500 }
+/** A rejection takes one round trip. A silent member is left to the diagnosis. */
+const REJECTION_MS = 500
 
 export async function pollCluster(): Promise<void> {
   for (;;) {
@@ -65,6 +67,14 @@ async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
     ({ memberId }) => memberId,
     () => undefined, // the diagnosis meets the same failure, and may get around it
   )
+  const known = cluster.peek()?.members ?? (ownId === undefined ? [] : await listMembers(core))
+  if (isAtAlias(known.flatMap(({ clientUrls }) => clientUrls))) {
+    const unseen = known.filter(({ id, facts }) => id !== ownId && !facts)
+    await skipRejecting(
+      unseen.flatMap(({ clientUrls }) => clientUrls),
+      REJECTION_MS,
+    )
+  }
   const examine = (comparesHashes: boolean): Promise<Diagnosis> =>
     diagnose(core, {
       comparesHashes,
@@ -91,6 +101,15 @@ async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
   })
   if (diagnosis.isListed) core.setEndpoints([...new Set([ownMember, ...others])])
   return { members, ...(await withHashes(diagnosis, () => examine(true))), v2: report?.v2State ?? '' }
+}
+
+/** Needs no quorum. Empty after a failure, which the diagnosis reports. */
+function listMembers(core: Client): Promise<Pick<MemberView, 'id' | 'clientUrls' | 'facts'>[]> {
+  return core.diagnostics.report(ownMember, LIMITS).then(
+    ({ members }) =>
+      members.map(({ ID, clientURLs }) => ({ id: ID, clientUrls: clientURLs, facts: undefined })),
+    () => [],
+  )
 }
 
 /** Members of etcd tell their quota only in their metrics. Their other pages are too costly to probe on each poll. */

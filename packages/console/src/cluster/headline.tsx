@@ -8,8 +8,9 @@ import { addressOf } from '../route/route.ts'
 import { commandTarget } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { ClearAlarm } from './clear-alarm.tsx'
-import { cluster, clusterFailure } from './cluster.ts'
+import { type Cluster, cluster, clusterFailure } from './cluster.ts'
 import { type FindingText, findingText, purposeText } from './finding-text.ts'
+import { isAtAlias } from './reach.ts'
 
 export const tones = { warning: 'warn', critical: 'bad' } as const
 
@@ -19,7 +20,7 @@ export function Headline(): VNode {
   if (clusterFailure.value !== undefined) return <Title tone="bad" {...words.health.unreachable} />
   if (now === undefined) return <Title tone="waiting" title={words.health.connecting} advice="" />
   const [first, ...others] = now.findings
-  if (first === undefined && !now.isComplete) return <Title tone="waiting" {...words.health.incomplete} />
+  if (first === undefined && !now.isComplete) return <Title tone="waiting" {...incompleteText(now)} />
   if (first === undefined) return <Title tone="good" {...words.health.healthy(now.members.length)} />
   return (
     <>
@@ -29,6 +30,16 @@ export function Headline(): VNode {
       <Findings findings={others} />
     </>
   )
+}
+
+function incompleteText({ members }: Cluster): FindingText {
+  const { incomplete, allowOrigin } = words.health
+  if (members.every(({ facts }) => facts) || !isAtAlias(members.flatMap(({ clientUrls }) => clientUrls)))
+    return incomplete
+  const { protocol, hostname, port } = location
+  // The flag requires a port.
+  const origin = `${protocol}//${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`
+  return { ...incomplete, advice: `${incomplete.advice} ${allowOrigin(origin)}` }
 }
 
 interface TitleProps extends FindingText {

@@ -25,7 +25,25 @@ export function noteReach({ members, isListed, failures, notReady = [] }: Diagno
   for (const { endpoint, facts } of members) if (facts && endpoint) unreached.delete(endpoint)
   for (const { endpoint, hasResponded } of failures) {
     if (hasResponded || notReady.some((each) => each.endpoint === endpoint)) continue
-    const pauseMs = Math.min(2 * (unreached.get(endpoint)?.pauseMs ?? PAUSE_FIRST_MS / 2), PAUSE_MAX_MS)
-    unreached.set(endpoint, { pauseMs, againAtMs: performance.now() + pauseMs })
+    backOff(endpoint)
   }
+}
+
+function backOff(url: string): void {
+  const pauseMs = Math.min(2 * (unreached.get(url)?.pauseMs ?? PAUSE_FIRST_MS / 2), PAUSE_MAX_MS)
+  unreached.set(url, { pauseMs, againAtMs: performance.now() + pauseMs })
+}
+
+/** Whether the page's URL is no member's, so that the other members may reject it unless it is in their `--cors`. */
+export function isAtAlias(clientUrls: readonly string[]): boolean {
+  return !clientUrls.some((url) => URL.parse(url)?.origin === location.origin)
+}
+
+/** To a page, a rejected origin looks like a lost connection, which the client would retry until its timeout. One request settles it. */
+export async function skipRejecting(urls: readonly string[], timeoutMs: number): Promise<void> {
+  const check = (url: string): Promise<unknown> =>
+    fetch(`${url.replace(/\/$/, '')}/livez`, { signal: AbortSignal.timeout(timeoutMs) })
+      .then((response) => response.text())
+      .catch((error: unknown) => error instanceof TypeError && backOff(url))
+  await Promise.all(urls.filter(isWorthAsking).map(check))
 }
