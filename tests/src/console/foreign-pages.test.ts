@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { buildSync } from 'esbuild'
 import { Etcd } from '@etcd-ts/client'
-import { type Scope, ServerProcess, freeAfter, repositoryRoot, reservePort, tier } from '@etcd-ts/testkit'
+import { type Scope, ServerProcess, freeAfter, repositoryRoot, reservePort } from '@etcd-ts/testkit'
 import type { Page } from 'playwright-core'
 import { openConsole, openPage, withoutBrowser } from './in-browser.ts'
 import { proxyBelow } from './reverse-proxy.ts'
@@ -183,8 +183,8 @@ void test('the console watches and writes behind a proxy that rewrites Host', { 
 })
 
 void test(
-  'the console fails over between members with public names',
-  { skip, ...tier('long') },
+  'among members with public names, the console fails over, and names --cors under an alias',
+  { skip },
   async (t) => {
     const members = await Promise.all(
       ['m1', 'm2', 'm3'].map(async (name) => ({
