@@ -2,7 +2,7 @@
  * The browser transport. It uses the JSON gateway: `fetch` for reads, and WebSockets for writes and streams. Requests
  * stay with one member until it fails or the health checks leave it, then fail over to the next.
  */
-import { errorReason, etcdserverpb } from '@etcd-ts/api'
+import { errorReason, etcdserverpb, withoutEndpointPassword } from '@etcd-ts/api'
 import {
   type CallOptions,
   Code,
@@ -94,7 +94,8 @@ export class WebTransport implements Transport {
    *
    * @throws Error if the list is empty; TypeError if an endpoint is not a URL
    */
-  setEndpoints(endpoints: readonly string[]): void {
+  setEndpoints(given: readonly string[]): void {
+    const endpoints = given.map(withoutEndpointPassword)
     const [first] = endpoints
     if (first === undefined) throw new Error('etcdclient: no available endpoints')
     const bad = endpoints.find((endpoint) => !/^https?:\/\/[^/]/.test(endpoint) || !URL.canParse(endpoint))
