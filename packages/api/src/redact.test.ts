@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { withoutLikelySecret, withoutUrlPasswords } from './redact.ts'
+import { withoutEndpointPassword, withoutLikelySecret, withoutUrlPasswords } from './redact.ts'
 
 for (const [text, shown = text] of [
   ['dial http://u:p@a:1: refused', 'dial http://u:<redacted>@a:1: refused'],
@@ -26,4 +26,14 @@ for (const [name, value, shown = value] of [
 ]) {
   void test(`${name}=${value} is printed with ${shown}`, () =>
     assert.equal(withoutLikelySecret(name!, value!), shown))
+}
+
+for (const [endpoint, shown = endpoint] of [
+  ['u:7,]@x@h:2379', 'u:<redacted>@h:2379'],
+  ['https://u:p@h/a@b', 'https://u:<redacted>@h/a@b'],
+  ['https://h/t:prod/u@x'],
+  ['unix:a:b@c'],
+]) {
+  void test(`the endpoint ${endpoint} becomes ${shown}`, () =>
+    assert.equal(withoutEndpointPassword(endpoint!), shown))
 }

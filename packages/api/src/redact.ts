@@ -28,7 +28,8 @@ export function withoutAddressPasswords(value: string): string {
 
 /** Clients ignore the password of an endpoint, but their logs and errors would repeat it. */
 export function withoutEndpointPassword(endpoint: string): string {
-  return /^\s*unixs?:/i.test(endpoint) ? endpoint : withoutAddressPasswords(endpoint)
+  if (/^\s*unixs?:/i.test(endpoint)) return endpoint
+  return endpoint.replace(/^(\s*(?:https?:\/\/)?[^/:]*:)[^/]+@/i, `$1${REDACTED}@`)
 }
 
 /** Redacts what follows the name in `NAME:PASSWORD`. */

@@ -193,3 +193,18 @@ void test('a member that is behind does not obey an administrator who is deleted
   assert.equal((await root.call(Cluster.MemberList, {})).members.length, 3)
   assert.deepEqual((await root.call(MaintenanceService.Alarm, {})).alarms, [])
 })
+
+void test('a v2 write that its client has abandoned is not proposed once the member has caught up', async (t) => {
+  const { cluster, leader, stale } = await start(t)
+  const put = (endpoint: string, path: string, options: RequestInit = {}) =>
+    fetch(`http://${endpoint}/v2/${path}`, { method: 'PUT', ...options })
+  const user = { headers: { 'content-type': 'application/json' }, body: '{"user":"a","password":"a"}' }
+  assert.ok((await put(leader.endpoint, 'auth/users/a', user)).ok)
+  await cluster.settled()
+  cluster.delay(leader, stale, 800)
+  await assert.rejects(put(stale.endpoint, 'keys/key?value=first', { signal: AbortSignal.timeout(300) }))
+  assert.ok((await put(leader.endpoint, 'keys/key?value=second')).ok)
+  // This one is proposed after the abandoned one would have been.
+  assert.ok((await put(stale.endpoint, 'keys/other?value=')).ok)
+  assert.match(await (await fetch(`http://${leader.endpoint}/v2/keys/key?quorum=true`)).text(), /"second"/)
+})

@@ -1,3 +1,4 @@
+import { ApiError } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type { Audit } from '../../state-machine/audit/audit.ts'
 import type { V2Route } from '../../state-machine/auth/access-table.ts'
@@ -27,6 +28,11 @@ export interface V2HttpParts extends V2Parts, MembersParts, StatsParts {
 }
 
 export const V2_KEYS = '/v2/keys'
+/**
+ * A client that closes its connection after this long has given up, and may have written again at another member. An earlier
+ * close cannot be told from the half-close with which some clients end a request.
+ */
+const ABANDONED_AFTER_MS = 250
 const MEMBERS = '/v2/members'
 
 export class V2Http<Gate extends Pick<V2Gate, 'admits' | 'admitsKeys'> = V2Gate> {
@@ -76,14 +82,19 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits' | 'admitsKeys'> = V2Gate>
   handle(request: HttpRequest, given: HttpResponse, target: RequestTarget, route: V2Route): void {
     if (this.#audit?.rejects(request, given) === true) return
     const response = this.#audit?.follow(request, given, target.path) ?? given
-    const { loop, barrier } = this.#parts
+    const { loop, barrier, clock } = this.#parts
     if (!this.#catchesUpFirst(request, route)) {
       this.#admit(request, response, target, route)
       return
     }
+    const abandonedAtMs = clock.monotonicMs() + ABANDONED_AFTER_MS
     loop
       .catchUp()
-      .then(() => this.#admit(request, response, target, route))
+      .then(() => {
+        const isClosed = given.destroyed || request.socket.readableEnded
+        if (isClosed && clock.monotonicMs() > abandonedAtMs) throw new ApiError('timeout')
+        this.#admit(request, response, target, route)
+      })
       .catch(failing(barrier, response, route.path === V2_KEYS ? sendKeyError : undefined))
   }
 
