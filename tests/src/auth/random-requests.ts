@@ -62,7 +62,7 @@ export function randomChange(
   return request(AuthService.RoleGrantPermission, { name, perm: { ...range, permType } })
 }
 
-/** The revocation of a grant's range, if the grant downgrades a READWRITE, and etcd would keep a permission with that range. */
+/** The revocation of a grant's range, if the grant takes access away, and etcd would keep a permission with that range. */
 export async function revocationForDowngrade(
   { path, message }: Request,
   permissionsOf: (role: string) => Promise<readonly authpb.Permission[]>,
@@ -73,7 +73,7 @@ export async function revocationForDowngrade(
   const hasRange = ({ rangeEnd }: authpb.Permission): boolean => Buffer.compare(rangeEnd, perm.rangeEnd) === 0
   const tied = (await permissionsOf(role)).filter(({ key }) => Buffer.compare(key, perm.key) === 0)
   const isDowngrade =
-    perm.permType !== READWRITE && tied.some((each) => hasRange(each) && each.permType === READWRITE)
+    perm.permType !== READWRITE && tied.some((each) => hasRange(each) && each.permType !== perm.permType)
   return isDowngrade && tied.slice(1).some(hasRange)
     ? request(AuthService.RoleRevokePermission, { ...perm, role })
     : undefined
