@@ -107,7 +107,7 @@ void describe('members with one command line', { concurrency: 2, skip: !isOurs }
         flags: [`--trusted-ca-file=${nameless.certFile}`],
       })
       list([m1, m2])
-      await startWaiting(m2, /check --trusted-ca-file and --client-cert-file/)
+      await startWaiting(m2, /check --trusted-ca-file, --client-cert-file with --client-key-file/)
     },
   )
 

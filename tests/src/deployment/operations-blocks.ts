@@ -45,6 +45,7 @@ export const EXCLUDED: Readonly<Record<string, readonly string[]>> = {
     .filter(({ name, language }) => language === 'console' && /^(security|tls):/.test(name))
     .map(({ name }) => name),
   'vm/systemd.ts runs them': blocks.map(({ name }) => name).filter((name) => name.startsWith('installing:')),
+  'needs a browser': ['console: Behind a reverse proxy'],
   'needs Kubernetes or a registry': ['helm: Helm chart', 'helm: Authentication', 'kubernetes: The image'],
   'vm/kubeadm.ts runs them': [
     'kubernetes: Moving a cluster to etcd-ts',
