@@ -304,6 +304,9 @@ export interface Backend extends RowReader {
    */
   moveTo(path: string): Promise<void>
 
+  /** Gives the live data file a second name in its directory, replacing any file there. It keeps that name after an `install`. */
+  link(path: string): Promise<void>
+
   close(): Promise<void>
   /** Closes the data file and discards buffered writes. Use it when they may contain a partial change. */
   abandon(): Promise<void>

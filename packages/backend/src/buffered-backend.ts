@@ -354,6 +354,10 @@ export class BufferedBackend implements Backend {
     return this.#exclusively(() => this.#store.moveTo(path))
   }
 
+  link(path: string): Promise<void> {
+    return this.#exclusively(() => this.#store.link(path))
+  }
+
   /** Discards every batch that the store is not writing yet. @returns their waiters */
   #discard(): Waiter[] {
     this.#timer?.cancel()

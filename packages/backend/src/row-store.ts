@@ -48,7 +48,7 @@ export const PAGE_OVERHEAD_MAX = 3
 /**
  * The durable storage under a `BufferedBackend`: LMDB, or a simulated disk in tests.
  *
- * The backend runs at most one of `commit`, `defragment`, `export`, `install`, `moveTo` and `close` at a time.
+ * The backend runs at most one of `commit`, `defragment`, `export`, `install`, `moveTo`, `link` and `close` at a time.
  */
 export interface RowStore extends StoreReader {
   /**
@@ -85,5 +85,7 @@ export interface RowStore extends StoreReader {
   install(replacement: StoreReplacement, swapped: () => void): Promise<void>
   /** @see Backend.moveTo */
   moveTo(path: string): Promise<void>
+  /** @see Backend.link */
+  link(path: string): Promise<void>
   close(): Promise<void>
 }

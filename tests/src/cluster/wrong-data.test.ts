@@ -1,8 +1,18 @@
-// A member whose data differs from that of the others: it is the one that gets the alarm, and it can be repaired.
+// A member whose data differs from that of the others stops serving it, and gets the majority's.
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type ClusterMember, ClusterProcess, eventually, ourCtlCommand, tier } from '@etcd-ts/testkit'
+import {
+  type ClusterMember,
+  ClusterProcess,
+  ServerProcess,
+  eventually,
+  makeTempDir,
+  ourCtlCommand,
+  ourUtlCommand,
+  tier,
+} from '@etcd-ts/testkit'
 import { assertEqualPairs, openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { spoil } from '../common/spoil.ts'
 import { runWell } from '../ctl/run-tool.ts'
@@ -47,6 +57,29 @@ void test('a member with wrong data gets the alarm although it leads, and fetche
   await cluster.assertEqualHashes()
 })
 
+void test('a compaction makes a diverged member resync without an alarm, and its old data can be restored', async (t) => {
+  const cluster = await ClusterProcess.start(t, { flags: ['--compact-hash-check-time=200ms'] })
+  const { header } = await cluster.call(KVService.Put, pair)
+  await cluster.settled()
+  const member = cluster.members[0]!
+  await member.stop()
+  await spoil(member, 'right', 'wrong')
+  await member.start()
+  await cluster.call(KVService.Compact, { revision: BigInt(header!.revision), physical: true })
+
+  await member.server.log.waitFor(/resynced the database/, { from: 0, timeoutMs: WAIT_MS })
+  await member.grpc.call(KVService.Put, { key: Buffer.from('next') })
+  await cluster.assertEqualHashes()
+  assert.deepEqual((await cluster.call(MaintenanceService.Alarm, {})).alarms, [])
+
+  const kept = join(member.server.dataDir, 'member', 'snap', 'db.diverged')
+  const dataDir = join(makeTempDir(t, 'restore'), 'data')
+  await runWell(ourUtlCommand(), 'snapshot', 'restore', kept, '--skip-hash-check', `--data-dir=${dataDir}`)
+  const { endpoint, log } = await ServerProcess.start(t, { dataDir })
+  await log.waitFor(/matches the majority/, { from: 0, timeoutMs: WAIT_MS })
+  assert.equal(await runWell(ourCtlCommand(), `--endpoints=${endpoint}`, 'get', 'key'), 'key\nwrong\n')
+})
+
 void test(
   'beside etcd it fetches its state from another etcd-ts',
   { skip: skipWithoutReal, ...tier('long') },
@@ -68,7 +101,7 @@ void test(
 )
 
 void test(
-  'among members of etcd it goes on with what it has, and says so',
+  'among members of etcd it stays aside, and says what to do',
   { skip: skipWithoutReal, ...tier('long') },
   async (t) => {
     const cluster = await ClusterProcess.start(t, { programs: [ours, real, real], flags: openFlags })
@@ -84,6 +117,7 @@ void test(
     await member.server.log.waitFor(/only members that run etcd have the correct data/, {
       timeoutMs: WAIT_MS,
     })
-    await member.grpc.call(KVService.Put, { key: Buffer.from('next'), value: Buffer.from('write') })
+    await assert.rejects(member.grpc.call(KVService.Range, { key: pair.key }), /its data differs/)
+    await cluster.members[1]!.grpc.call(KVService.Put, { key: Buffer.from('next') })
   },
 )

@@ -161,7 +161,7 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
   void test('members with different values, and comparisons that cannot be made', async (t) => {
     const cluster = await ClusterProcess.start(t, {
       size: 1,
-      flags: [...CALM, '--compact-hash-check-time=100ms'],
+      flags: [...CALM, '--compact-hash-check-time=100ms', '--auto-repair=false'],
     })
     const [m1, m2, m3] = [cluster.member('m1'), await cluster.join(), await cluster.join()]
     const client = connect(t, [m1.endpoint])

@@ -303,7 +303,8 @@ export class SimCluster {
         if (message === 'sent database snapshot') this.counts.snapshotsSent++
         // Both count, because a watcher may be created between the two.
         if (message === 'applying snapshot' || message === 'applied snapshot') node.snapshotSteps++
-        if (/snapshot|lead/.test(message)) this.note(`${node.name} ${message} ${JSON.stringify(fields)}`)
+        if (/snapshot|lead|majority/.test(message))
+          this.note(`${node.name} ${message} ${JSON.stringify(fields)}`)
       },
       warn: (message, fields) =>
         process?.isAlive && this.note(`${node.name} ${message} ${JSON.stringify(fields)}`),

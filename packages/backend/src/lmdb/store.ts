@@ -1,5 +1,7 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { existsSync, lstatSync, statSync } from 'node:fs'
+// oxlint-disable-next-line no-restricted-imports -- as above
+import { link } from 'node:fs/promises'
 import { SystemDisk, isDiskFull, messageOf, removeFile, writeDurablyNow } from '@etcd-ts/platform'
 import type {
   Backend,
@@ -25,7 +27,7 @@ import { LmdbFile } from './open.ts'
 import { RowPages } from './row-pages.ts'
 import { RowWriter } from './writing.ts'
 import { discardCopyOnWriteLock, lmdbDisk, lockFileOf, newestHead, removeStrayLocks } from './file.ts'
-import { draftOf, draftsOf, replaceDatabase, writeDatabase } from './replace-database.ts'
+import { draftOf, draftsOf, removeDatabase, replaceDatabase, writeDatabase } from './replace-database.ts'
 import { rewriteRows } from './rewrite-thread.ts'
 import { type PendingRow, REMOVED, type RowBatch } from '../row-batch.ts'
 import { PAGE_OVERHEAD_MAX, type RowStore, type StoreReplacement, type StoreSnapshot } from '../row-store.ts'
@@ -344,6 +346,11 @@ export class LmdbStore implements RowStore {
 
   moveTo(path: string): Promise<void> {
     return this.#rename(this.#path, path, () => (this.#path = this.#file.path = path))
+  }
+
+  async link(path: string): Promise<void> {
+    await removeDatabase(lmdbDisk, path)
+    await link(this.#path, path)
   }
 
   async #rename(from: string, to: string, onRenamed: () => void): Promise<void> {

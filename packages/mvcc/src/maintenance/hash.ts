@@ -11,7 +11,7 @@ import { scanRows } from '../rows/scan.ts'
 
 const NAME = Buffer.from('key')
 /** Rows of `meta` that differ between members with the same data. */
-const UNHASHED_META = new Set(['consistent_index', 'term', 'storageVersion', 'stateInDoubt'])
+const UNHASHED_META = new Set(['consistent_index', 'term', 'storageVersion', 'stateInDoubt', 'stateDiverged'])
 
 const HASH_BUFFER_BYTES = 64 * 1024
 

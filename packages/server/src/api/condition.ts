@@ -8,8 +8,8 @@ interface Service {
   /** `/health`, `/readyz` and gRPC health. They can still fail for etcd's reasons, such as an alarm. */
   readonly health: 'passes' | 'fails'
   /**
-   * Writes, linearizable reads and watches. `rejected` also ends the open watches. Liveness, metrics, status, serializable
-   * reads and lease renewals are served in every condition.
+   * Writes, linearizable reads and watches. `rejected` also ends the open watches. Liveness, metrics, status and lease
+   * renewals are served in every condition, and serializable reads in all but `diverged`.
    */
   readonly requests: 'served' | 'rejected'
 }
@@ -28,15 +28,19 @@ export const servedIn = {
   refusing: { health: 'fails', requests: 'rejected' },
   /** Like `refusing`, but with the errors of a full disk, where a service has them. */
   outOfSpace: { health: 'fails', requests: 'rejected' },
+  /** A majority has other data. The member also rejects the reads that need no quorum. */
+  diverged: { health: 'fails', requests: 'rejected' },
 } as const satisfies Record<string, Service>
 
 export interface Condition {
   readonly is: keyof typeof servedIn
-  /** The duration and cause of the stall, unless `joining` or `serving`. It names no path, because anybody may ask. */
+  /** What keeps the member from serving, unless `joining` or `serving`. It names no path, because anybody may ask. */
   readonly stall?: string
   /** Whether the member's disk is nearly full, and that of another voter is not. */
   readonly hasRoomElsewhere?: boolean
 }
+
+export const DIVERGED: Condition = { is: 'diverged', stall: 'its data differs from that of the majority' }
 
 export function passesHealthChecks(condition: Condition): boolean {
   return servedIn[condition.is].health === 'passes'

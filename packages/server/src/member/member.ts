@@ -11,7 +11,7 @@ import { type StorageSource, openStorage } from '../storage/bootstrap/open-stora
 import { during } from '../storage/bootstrap/start-failure.ts'
 import { runAutoCompaction } from '../state-machine/compactor/auto-compaction.ts'
 import type { ServerConfig } from '../common/config/index.ts'
-import { isSuspect } from '../state-machine/corruption/suspect.ts'
+import { hasMark } from '../state-machine/corruption/marks.ts'
 import { LeaseClock } from '../state-machine/lease/lease-clock.ts'
 import { openLessor } from '../state-machine/lease/open-lessor.ts'
 import type { Cluster } from '../consensus/membership/cluster.ts'
@@ -53,7 +53,7 @@ export class Member {
       ...parts,
       tokenDigest: tokenDigestOf(parts.config),
       wantedOf: (nameDigest, id) => wantedOf(parts, nameDigest, id),
-      isDiverged: () => parts.alarms.isCorrupt(parts.memberId) || isSuspect(parts.backend),
+      isInDoubt: () => parts.alarms.isCorrupt(parts.memberId) || hasMark(parts.backend, 'stateInDoubt'),
     })
     parts.tasks.onFailure = () => this.#abandon()
     parts.backend.setCommitHook(() => {

@@ -251,6 +251,8 @@ export class SimBackendFile {
         disk?.unlink(path)
       },
       moveTo: () => Promise.reject(new Error('a simulated data file has no path')),
+      // The simulated disk does not hold the data file.
+      link: () => Promise.resolve(),
       close: async () => {
         await this.#pause(this.#call('close'))
       },

@@ -3,7 +3,7 @@
  * checked against the member's state, authenticated and authorized. `method-table.ts` says what applies to which method.
  * A complex txn is authenticated first, because the other stages have to decode it.
  */
-import { ApiError, decodeInSteps, etcdserverpb, isComplex } from '@etcd-ts/api'
+import { ApiError, type ServiceMethod, decodeInSteps, etcdserverpb, isComplex } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type {
   CallContext,
@@ -53,7 +53,16 @@ export interface DispatchParts {
   readonly limitLog: LimitLog
 }
 
-const { AuthService, KVService, TxnRequest } = etcdserverpb
+const { AuthService, KVService, LeaseService, MaintenanceService, TxnRequest } = etcdserverpb
+
+/** The methods that can return a member's data without a quorum. A stalled member serves them, and a diverged one does not. */
+const LOCAL_READS = new Set<ServiceMethod>([
+  KVService.Range,
+  KVService.RangeStream,
+  KVService.Txn,
+  LeaseService.LeaseLeases,
+  MaintenanceService.Snapshot,
+])
 
 /**
  * These requests are unauthenticated and stay in memory until their password check, so their size is limited. The
@@ -135,6 +144,7 @@ function dispatchUnary(
       checkMember(call, row, parts, request)
       // The member's own calls finish what it has begun, such as deleting the key of a failed Lock call.
       if (isFromClient) checkCondition(call, row, parts, request)
+      else if (row.method === KVService.Range) rejectIfDiverged(call, parts)
       const resolving = resolveToken(call)
       if (resolving === undefined) run(call, request, traced)
       else runAfter(resolving, call, Uint8Array.from(request), traced)
@@ -225,6 +235,7 @@ function dispatchStream(
       // Lock and Campaign wait on the member's own watches. If they failed now, their key could stay, or be deleted after a retry.
       const isWatch = row.servedBy === 'current' && isFromClient
       if (isWatch) checkCondition(call, row, parts)
+      else if (LOCAL_READS.has(row.method)) rejectIfDiverged(call, parts)
       streams.add(call, { wantsLeader: wantsLeader(call), isWatch })
       const resolving = requesters.resolveToken(call)
       if (resolving === undefined) run(call)
@@ -268,6 +279,7 @@ function checkCondition(
 ): void {
   const { condition } = parts.selfHealing
   if (!condition.hasRoomElsewhere && !rejectsRequests(condition)) return
+  if (LOCAL_READS.has(row.method)) rejectIfDiverged(call, parts)
   if (row.method === KVService.Txn) txn ??= decodeSimpleTxn(request!)
   if (condition.hasRoomElsewhere) redirectFromFullDisk(call, row, txn)
   if (rejectsRequests(condition)) rejectWhileAside(call, row, parts, request, txn)
@@ -295,6 +307,10 @@ function rejectWhileAside(
   throw error ?? stallError(memberId, condition)
 }
 
+function rejectIfDiverged(call: CallContext, { memberId, selfHealing: { condition } }: DispatchParts): void {
+  if (condition.is === 'diverged') throw errorForGoClient(call) ?? stallError(memberId, condition)
+}
+
 function decodeSimpleTxn(bytes: Uint8Array): DecodedTxn {
   const request = TxnRequest.decode(bytes)
   return { request, cost: runToCompletion(txnCost(request)) }
@@ -302,7 +318,7 @@ function decodeSimpleTxn(bytes: Uint8Array): DecodedTxn {
 
 function addsData({ method }: MethodRow, txn: DecodedTxn | undefined): boolean {
   if (txn !== undefined) return txn.cost > 0
-  return method === KVService.Put || method === etcdserverpb.LeaseService.LeaseGrant
+  return method === KVService.Put || method === LeaseService.LeaseGrant
 }
 
 function isServedByLearner({ method, servedBy }: MethodRow, request: Uint8Array | undefined): boolean {

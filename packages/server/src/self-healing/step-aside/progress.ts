@@ -9,7 +9,7 @@ import { type PeerProgress, type PeerReport, type PeerReportParts, peersSpace } 
 import type { Tasks } from '../../consensus/raft/tasks.ts'
 import { diskFullTimeout } from '../../consensus/raft/timeouts.ts'
 import type { PeerTransport } from '../../consensus/raft/transport.ts'
-import { type Condition, passesHealthChecks, rejectsRequests } from '../../api/condition.ts'
+import { type Condition, DIVERGED, passesHealthChecks, rejectsRequests } from '../../api/condition.ts'
 import {
   type HandOver,
   INITIAL_STATE,
@@ -30,7 +30,7 @@ import { type Sample, type Stall, Waits, type WaitsParts, isDisk } from './waits
 const FULL_WRITE_TIMEOUT = 2.5
 
 /** What the log says that a stalled member does. */
-const actions: Record<Exclude<Condition['is'], 'joining' | 'serving'>, string> = {
+const actions: Record<Exclude<Condition['is'], 'joining' | 'serving' | 'diverged'>, string> = {
   reporting: 'doing nothing, because of --auto-step-aside=false',
   stalled: 'no other member can take over',
   advising: 'failing its health checks',
@@ -42,6 +42,7 @@ export interface StepAsideParts extends WaitsParts, PeerReportParts, Settings {
   readonly cluster: Pick<Cluster, 'id' | 'othersThan' | 'voters'>
   readonly transport: Pick<PeerTransport, 'activeSinceMs' | 'largeReads' | 'postedProposal'>
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
+  readonly divergence: { readonly isAside: boolean }
   readonly leaseClock: LeaseClock
   readonly tasks: Tasks
   readonly logger: Logger
@@ -55,7 +56,7 @@ export class StepAside {
   readonly #parts: StepAsideParts
   readonly #waits: Waits
   readonly #listeners = new Set<() => void>()
-  #condition: Condition = { is: 'joining' }
+  #condition: Condition
   #state = INITIAL_STATE
   /** The latest one. Set by `start`. */
   #sample!: Sample
@@ -65,6 +66,7 @@ export class StepAside {
   constructor(parts: StepAsideParts) {
     this.#parts = parts
     this.#waits = new Waits(parts)
+    this.#condition = parts.divergence.isAside ? DIVERGED : { is: 'joining' }
   }
 
   start(): void {
@@ -75,6 +77,11 @@ export class StepAside {
   /** Ends `joining`. The member has just applied an entry of its own, so any stall is over. */
   joined(): void {
     this.#enter({ ...this.#state, hasJoined: true, trouble: undefined })
+  }
+
+  /** Derives the condition again, without waiting for the next sample. */
+  update(): void {
+    this.#enter(this.#state)
   }
 
   get condition(): Condition {
@@ -131,16 +138,16 @@ export class StepAside {
   }
 
   #enter(state: State): void {
-    const { memberId, loop, logger } = this.#parts
+    const { memberId, loop, divergence, logger } = this.#parts
     const sample = this.#sample
     const was = this.#condition.is
     const trouble = state.trouble ?? this.#state.trouble
     this.#state = state
-    this.#condition = conditionOf(this.#parts, state, sample)
-    loop.setReluctant(isReluctant(this.#parts, state, sample))
+    this.#condition = divergence.isAside ? DIVERGED : conditionOf(this.#parts, state, sample)
+    loop.setReluctant(divergence.isAside || isReluctant(this.#parts, state, sample))
     const { is } = this.#condition
     if (is === was || is === 'joining') return
-    if (trouble !== undefined && was !== 'joining') {
+    if (trouble !== undefined && was !== 'joining' && is !== 'diverged') {
       const fields = {
         'local-member-id': hexId(memberId),
         stalled: `${(sample.nowMs - trouble.sinceMs).toFixed(0)}ms`,

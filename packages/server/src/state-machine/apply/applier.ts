@@ -15,7 +15,7 @@ import type { DeleteRangeResult, PutResult, TxnResult } from '@etcd-ts/mvcc'
 import type { Task } from '@etcd-ts/platform'
 import type { ConfState, Entry, Raft, SnapshotMetadata } from '@etcd-ts/raft'
 import type { Access } from '../auth/access.ts'
-import { markSuspect } from '../corruption/suspect.ts'
+import { setMark } from '../corruption/marks.ts'
 import type { LeaseExpiry } from '../lease/lease-expiry.ts'
 import type { Logger } from '../../common/log/index.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
@@ -393,7 +393,7 @@ export class Applier implements EntryApplier {
       case etcdserverpb.AlarmAction.DEACTIVATE: {
         const alarm = alarms.deactivate(request.memberID, request.alarm)
         if (alarm === undefined) return []
-        if (alarm.memberID === memberId && alarm.alarm === CORRUPT) markSuspect(backend)
+        if (alarm.memberID === memberId && alarm.alarm === CORRUPT) setMark(backend, 'stateInDoubt')
         logger.warn('alarm disarmed', {
           'alarm-member-id': hexId(request.memberID),
           alarm: alarmName(request.alarm),

@@ -25,7 +25,7 @@ export interface Mismatch {
 const UNKNOWN_MEMBER = 0n
 
 const ADVICE =
-  "the majority may be wrong: keep all data directories, and run 'etcdctl doctor' (docs/operations/recovery.md)"
+  "a member of etcd-ts that a majority contradicts resyncs, but the majority may be wrong: keep all data directories, and run 'etcdctl doctor' (docs/operations/recovery.md)"
 
 /** Members by their hash. A compaction fails on a member that lacks its revision. */
 type Holders = HashGroups<number | 'notCompacted'>

@@ -19,6 +19,7 @@ import { SteppingClock } from '../../consensus/membership/testing/stepping-clock
 import { systemPeerHttp } from '../../transport/peer/system-peer-http.ts'
 import { type PeerEndpointsParts, peerEndpoints } from '../../transport/peer/endpoints.ts'
 import { CorruptionChecks, type CorruptionParts } from './corruption-checks.ts'
+import { type Majority, findMajority } from './majority.ts'
 import { failingBarrier } from '../../common/log/testing/failing-barrier.ts'
 
 const rethrow = (error: unknown): never => {
@@ -30,6 +31,8 @@ class Node {
   readonly member: Member
   readonly backend: Backend
   readonly store: MvccStore
+  /** What happens at its read barrier. */
+  catchUp: () => unknown = () => undefined
 
   private constructor(member: Member, backend: Backend, store: MvccStore) {
     this.member = member
@@ -37,7 +40,7 @@ class Node {
     this.store = store
   }
 
-  static async start(context: TestContext, id: bigint, cluster: Cluster): Promise<Node> {
+  static async start(context: TestContext, id: bigint, cluster: Cluster, isLearner = false): Promise<Node> {
     const folder = mkdtempSync(join(tmpdir(), 'corruption-'))
     const backend = openLmdbBackend({ path: join(folder, 'db'), clock: systemClock, onWriteFailed: rethrow })
     const store = await MvccStore.open({
@@ -60,7 +63,7 @@ class Node {
       logger: silentLogger,
       ...unusedParts,
       memberId: id,
-      loop: { appliedIndex: 0, catchUp: () => Promise.resolve() },
+      loop: { appliedIndex: 0, catchUp: async () => void (await node.catchUp()) },
     })
     const server = createServer((request, response) => {
       if (!handle(request, response)) response.writeHead(404).end()
@@ -73,7 +76,9 @@ class Node {
       server.closeAllConnections()
     })
     const { port } = server.address() as AddressInfo
-    return new Node(sampleMember(id, { peerUrls: [`http://127.0.0.1:${port}`] }), backend, store)
+    const member = sampleMember(id, { peerUrls: [`http://127.0.0.1:${port}`], isLearner })
+    const node: Node = new Node(member, backend, store)
+    return node
   }
 
   put(key: string, value: string): void {
@@ -96,6 +101,7 @@ interface World {
   readonly nodes: readonly Node[]
   /** The checks of member 1. */
   readonly checks: CorruptionChecks
+  readonly majority: () => Promise<Majority>
   /** Members for which a CORRUPT alarm was proposed. */
   readonly alarms: bigint[]
   readonly lines: string[]
@@ -126,7 +132,7 @@ async function start(
   const lines: string[] = []
   const clock = new SteppingClock()
   const log = (text: string): void => void lines.push(text)
-  const checks = new CorruptionChecks({
+  const parts: CorruptionParts = {
     memberId: 1n,
     cluster,
     clock,
@@ -145,8 +151,9 @@ async function start(
         return Promise.resolve({ result: [], revision: 1 })
       },
     },
-  })
-  return { cluster, nodes, checks, alarms, lines, clock }
+  }
+  const checks = new CorruptionChecks(parts)
+  return { cluster, nodes, checks, majority: () => findMajority({ ...parts, cluster }), alarms, lines, clock }
 }
 
 void test('members with the same data pass every check', async (context) => {
@@ -170,9 +177,9 @@ void test('a diverged member gets the alarm under its own id', async (context) =
 })
 
 void test('the alarm goes to a leader that the majority disagrees with, and to a member that matches no other', async (context) => {
-  const { checks, alarms, nodes } = await start(context, 5)
+  const { checks, majority, alarms, nodes } = await start(context, 5)
   for (const [i, node] of nodes.entries()) node.put('c', ['own', 'odd', 'same', 'same', 'same'][i]!)
-  assert.deepEqual(await checks.majority(), [3n, 4n, 5n])
+  assert.deepEqual(await majority(), { is: 'different', memberIds: [3n, 4n, 5n] })
   await checks.periodicCheck()
   assert.deepEqual(new Set(alarms), new Set([1n, 2n]))
 })
@@ -185,18 +192,40 @@ void test('a leader that is missing data gets the alarm', async (context) => {
 })
 
 void test('a member that is compacted at its current revision belongs to the majority', async (context) => {
-  const { checks, nodes } = await start(context, 3)
+  const { majority, nodes } = await start(context, 3)
   for (const node of nodes) await node.compact(node.store.revision)
-  assert.deepEqual(new Set(await checks.majority()), new Set([1n, 2n, 3n]))
+  assert.deepEqual(await majority(), { is: 'same' })
 })
 
 void test('without a majority, the correct state cannot be determined', async (context) => {
-  const { checks, nodes, cluster } = await start(context, 2)
-  assert.deepEqual(await checks.majority(), [1n, 2n])
+  const { majority, nodes, cluster } = await start(context, 2)
+  assert.deepEqual(await majority(), { is: 'same' })
   for (const [i, node] of nodes.entries()) node.put('c', String(i))
-  assert.equal(await checks.majority(), undefined)
+  assert.deepEqual(await majority(), { is: 'missing' })
   cluster.apply({ kind: 'add', member: sampleMember(3n, { peerUrls: ['http://127.0.0.1:1'] }) })
-  await assert.rejects(checks.majority(), { message: 'too few members responded with a hash' })
+  await assert.rejects(majority(), { message: 'too few members responded with a comparable hash' })
+})
+
+void test('peers that have yet to apply an entry do not outvote this member', async (context) => {
+  const { majority, nodes } = await start(context, 3)
+  nodes[0]!.put('c', 'late')
+  for (const peer of nodes.slice(1)) peer.catchUp = () => peer.put('c', 'late')
+  assert.deepEqual(await majority(), { is: 'same' })
+})
+
+void test('peers that have applied a compaction sooner do not outvote this member', async (context) => {
+  let hasPeerCompacted = false
+  const catchUp = async (): Promise<void> => (hasPeerCompacted ? nodes[0]!.compact(3) : undefined)
+  const { majority, nodes } = await start(context, 3, { isLeader: true, catchUp })
+  for (const peer of nodes.slice(1)) peer.catchUp = () => ((hasPeerCompacted = true), peer.compact(3))
+  await assert.rejects(majority(), { message: 'a compaction interrupted the comparison' })
+})
+
+void test('learners do not outvote a voter', async (context) => {
+  const { majority, cluster } = await start(context, 1)
+  for (const id of [2n, 3n])
+    cluster.apply({ kind: 'add', member: (await Node.start(context, id, cluster, true)).member })
+  assert.deepEqual(await majority(), { is: 'same' })
 })
 
 void test('a follower that is ahead of its leader gets the alarm', async (context) => {
@@ -334,11 +363,11 @@ void test('a member whose compact revision is ahead of the log differs', async (
 })
 
 void test("peers that lack this member's revision are a majority only if their hashes match", async (context) => {
-  const { checks, nodes } = await start(context, 3)
+  const { majority, nodes } = await start(context, 3)
   for (const value of ['1', '2']) nodes[0]?.put('c', value)
-  assert.deepEqual(await checks.majority(), [2n, 3n])
+  assert.deepEqual(await majority(), { is: 'different', memberIds: [2n, 3n] })
   for (const at of [1, 2]) nodes[at]?.put('c', `on ${at}`)
-  assert.equal(await checks.majority(), undefined)
+  assert.deepEqual(await majority(), { is: 'missing' })
 })
 
 void test('before WAL replay, the initial check uses the members in the backend', async (context) => {

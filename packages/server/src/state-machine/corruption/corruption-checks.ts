@@ -1,6 +1,6 @@
 import { etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
-import { HashGroups, type Member, parseMember } from '@etcd-ts/data-dir'
+import { type Member, parseMember } from '@etcd-ts/data-dir'
 import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../../common/config/index.ts'
@@ -198,45 +198,6 @@ export class CorruptionChecks {
       for (const id of suspects) await this.#raiseAlarm(id)
   }
 
-  /**
-   * Finds a majority of members with identical data. It need not include this member.
-   *
-   * @returns their ids, or undefined if there is no such majority
-   * @throws Error if too few members respond to decide, or a compaction intervenes
-   */
-  async majority(): Promise<readonly bigint[] | undefined> {
-    const { memberId, store, loop } = this.#parts
-    await loop.catchUp()
-    const own = await store.hashKv(0n)
-    let responses = await this.#requestHashes(own.revision)
-    // At its compact revision, a peer returns the hash that the compaction has stored, which never equals a fresh one.
-    if (own.revision === own.compactRevision) {
-      const fresh = await this.#requestHashes(0)
-      if (fresh.every(({ result }) => typeof result === 'string' || result.currentRevision === own.revision))
-        responses = fresh
-    }
-    let majority = majorityOf(responses, { id: memberId, ...own })
-    // Peers that lack this member's revision need not agree with each other, so they are compared at one of theirs.
-    if (
-      majority === undefined &&
-      responses.some(({ result }) => result === 'futureRevision' || result === 'compacted')
-    ) {
-      responses = await this.#requestHashes(0)
-      const revisions = responses.flatMap(({ result }) =>
-        typeof result === 'string' ? [] : result.currentRevision,
-      )
-      majority = majorityOf(responses)
-      for (const revision of new Set(revisions)) majority ??= majorityOf(await this.#requestHashes(revision))
-    }
-    if (majority !== undefined) return majority
-    if (responses.some(({ result }) => typeof result === 'string'))
-      throw new Error('too few members responded with a hash')
-    await loop.catchUp()
-    if (store.compactedRevision !== own.compactRevision)
-      throw new Error('a compaction interrupted the comparison')
-    return undefined
-  }
-
   #requestHashes(revision: number): Promise<PeerHashResponse[]> {
     const others = this.#members().filter((member) => member.id !== this.#parts.memberId)
     return peerHashes(others, revision, { ...this.#parts, clusterId: this.#parts.cluster.id })
@@ -262,18 +223,6 @@ export class CorruptionChecks {
       logger.warn('failed to raise alarm', { alarm: 'CORRUPT', error: messageOf(error) })
     }
   }
-}
-
-/** The majority of all members that has one hash. This member takes part only with `own`. */
-function majorityOf(
-  responses: readonly PeerHashResponse[],
-  own?: HashKvResult & { readonly id: bigint },
-): readonly bigint[] | undefined {
-  const groups = new HashGroups<string>()
-  if (own !== undefined) groups.add(`${own.compactRevision} ${own.hash}`, own.id)
-  for (const { member, result } of responses)
-    if (typeof result !== 'string') groups.add(`${result.compactRevision} ${result.hash}`, member.id)
-  return groups.majorityOf(responses.length + 1)
 }
 
 function hashFields(

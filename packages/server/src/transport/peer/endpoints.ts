@@ -37,10 +37,10 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly snapshots: Pick<SnapshotKeeper, 'deliver'>
   readonly reconfiguration: Reconfiguration
   readonly transport: Pick<PeerTransport, 'activeSinceMs'>
-  readonly selfHealing: Pick<SelfHealingState, 'repairState' | 'peerReport'>
+  readonly selfHealing: Pick<SelfHealingState, 'condition' | 'repairState' | 'peerReport'>
   readonly wantedOf?: (nameDigest: string, id?: bigint) => Wanted | undefined
-  /** Whether this member's data has been found to differ from the majority's, and has not been verified since. */
-  readonly isDiverged: () => boolean
+  /** Whether a CORRUPT alarm has named this member, and its data has not been verified since. */
+  readonly isInDoubt: () => boolean
   readonly barrier: Barrier
   readonly logger: Logger
 }
@@ -300,7 +300,7 @@ async function serveStateRequest(
   // Unless the recipient needs less, the snapshot must include every entry that it has applied.
   const indexMin = Number(targetOf(request).searchParams.get('index') ?? Infinity)
   // A repair compares no hashes first, and a second copy of wrong data could outvote the right one.
-  if (indexMin !== Infinity && parts.isDiverged()) {
+  if (parts.selfHealing.condition.is === 'diverged' || (indexMin !== Infinity && parts.isInDoubt())) {
     sendError(response, 503, 'the data of this member may be inconsistent')
     return
   }

@@ -14,7 +14,7 @@ export const unusedParts: Pick<
   | 'announcedVersion'
   | 'storageVersion'
   | 'selfHealing'
-  | 'isDiverged'
+  | 'isInDoubt'
   | 'transport'
 > = {
   transport: { activeSinceMs: () => undefined },
@@ -29,7 +29,11 @@ export const unusedParts: Pick<
   memberId: 1n,
   announcedVersion: '3.6.0',
   storageVersion: { current: '3.5.0' },
-  selfHealing: { repairState: undefined, peerReport: () => assert.fail('nobody asks about space') },
-  isDiverged: () => false,
+  selfHealing: {
+    condition: { is: 'serving' },
+    repairState: undefined,
+    peerReport: () => assert.fail('nobody asks about space'),
+  },
+  isInDoubt: () => false,
   snapshots: { deliver: () => assert.fail('nobody needs the state') },
 }

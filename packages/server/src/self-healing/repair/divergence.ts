@@ -1,0 +1,212 @@
+/**
+ * What a member does when its data may differ from the others'. A report is only a reason to compare: the member acts on its own
+ * comparison, so a stale or false report costs one hash.
+ *
+ *     a mismatch of compaction hashes ─┬─► compare ─► a majority differs ─► step aside ─► resync
+ *     a disarmed CORRUPT alarm ────────┘
+ *
+ * The member that has found a mismatch POSTs to `/members/mismatch/REVISION` of each member that it names.
+ *
+ * @see docs/internals/decisions/0036-divergence.md
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { etcdserverpb, hexId } from '@etcd-ts/api'
+import type { Backend } from '@etcd-ts/backend'
+import type { Member } from '@etcd-ts/data-dir'
+import { messageOf } from '@etcd-ts/platform'
+import { rejectsMethod, sendError } from '../../api/http/responses.ts'
+import type { ServerConfig } from '../../common/config/index.ts'
+import { CLUSTER_HEADER, askPeer } from '../../consensus/membership/ask-peer.ts'
+import type { Cluster } from '../../consensus/membership/cluster.ts'
+import type { LeaderTransfer } from '../../consensus/membership/leader-transfer.ts'
+import type { Proposer } from '../../consensus/raft/proposer.ts'
+import type { Alarms } from '../../state-machine/apply/alarms.ts'
+import type { Mismatch } from '../../state-machine/corruption/compaction-check.ts'
+import type { CorruptionChecks } from '../../state-machine/corruption/corruption-checks.ts'
+import { type MajorityParts, findMajority } from '../../state-machine/corruption/majority.ts'
+import { clearMark, hasMark, setMark } from '../../state-machine/corruption/marks.ts'
+import type { Resync } from './resync.ts'
+
+const { DEACTIVATE } = etcdserverpb.AlarmAction
+const { CORRUPT } = etcdserverpb.AlarmType
+
+const MISMATCH_PATH = '/members/mismatch/'
+const ROUND_MS = 1000
+/** An attempt makes all voters hash their stores, or one send its database. So the pause after each failure doubles, up to this. */
+const PAUSE_ROUNDS_MAX = 60
+
+const ADVICE = 'see "Data inconsistency" in docs/operations/recovery.md'
+
+export interface DivergenceParts extends MajorityParts {
+  readonly config: Pick<ServerConfig, 'autoRepair'>
+  readonly cluster: Cluster
+  readonly backend: Backend
+  readonly alarms: Pick<Alarms, 'isCorrupt'>
+  readonly corruptionChecks: Pick<CorruptionChecks, 'mismatch'>
+  readonly leaderTransfer: Pick<LeaderTransfer, 'toOneOf'>
+  readonly proposer: Pick<Proposer, 'alarm'>
+  readonly resync: Pick<Resync, 'resyncFrom'>
+  /** Called before the resync, which may be over before anything polls `isAside`. */
+  onDiverged(): void
+}
+
+export class Divergence {
+  /** Whether the member must not serve its data. It follows the mark `stateDiverged`, which a snapshot can also bring or remove. */
+  isAside = false
+  readonly #parts: DivergenceParts
+  #announced: Mismatch | undefined
+  /** The compaction of the last mismatch that named this member, and that of the last one after which it has compared its data. */
+  #reportedRevision: number | undefined
+  #comparedRevision: number | undefined
+  /** The majority that contradicts this member. It is kept so that one of them suffices for the resync. */
+  #sourceIds: readonly bigint[] = []
+
+  constructor(parts: DivergenceParts) {
+    this.#parts = parts
+    this.#readMark()
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#parts
+    for (let round = 0, dueRound = 0, pauseRounds = 1; await clock.sleep(ROUND_MS, signal); round++) {
+      this.#announce(signal)
+      let isSettled = false
+      try {
+        this.#readMark()
+        if (round < dueRound) continue
+        isSettled = await this.#attempt(signal)
+      } catch (error) {
+        if (!signal.aborted) logger.warn('failed to resync the database', { error: messageOf(error) })
+      }
+      pauseRounds = isSettled ? 1 : Math.min(2 * pauseRounds, PAUSE_ROUNDS_MAX)
+      dueRound = round + pauseRounds
+    }
+  }
+
+  /** Makes the member compare its data, once for each compaction whose hashes differ. */
+  reportMismatch(revision: number): void {
+    if (this.#parts.config.autoRepair) this.#reportedRevision = revision
+  }
+
+  /** @returns false for another path */
+  handle(request: IncomingMessage, response: ServerResponse): boolean {
+    if (request.url?.startsWith(MISMATCH_PATH) !== true) return false
+    if (rejectsMethod(request, response, ['POST'])) return true
+    const revision = Number(request.url.slice(MISMATCH_PATH.length))
+    if (request.headers[CLUSTER_HEADER] !== hexId(this.#parts.cluster.id))
+      sendError(response, 412, 'cluster ID mismatch')
+    else if (!Number.isSafeInteger(revision)) sendError(response, 400, 'invalid revision')
+    else {
+      this.reportMismatch(revision)
+      response.writeHead(204).end()
+    }
+    return true
+  }
+
+  #announce(signal: AbortSignal): void {
+    const { memberId, cluster, corruptionChecks, peerHttp, requestTimeoutMs } = this.#parts
+    const { mismatch } = corruptionChecks
+    if (mismatch === undefined || mismatch === this.#announced) return
+    this.#announced = mismatch
+    for (const member of cluster.members().filter(({ id }) => mismatch.memberIds.includes(id))) {
+      if (member.id === memberId) this.reportMismatch(mismatch.revision)
+      else
+        askPeer(peerHttp, member, {
+          path: MISMATCH_PATH + mismatch.revision,
+          method: 'POST',
+          clusterId: cluster.id,
+          timeoutMs: requestTimeoutMs,
+          signal,
+          read: () => undefined,
+        }).catch(() => undefined) // the next check finds the mismatch again
+    }
+  }
+
+  #readMark(): void {
+    const { config, backend } = this.#parts
+    this.isAside = config.autoRepair && hasMark(backend, 'stateDiverged')
+    if (!this.isAside) this.#sourceIds = []
+  }
+
+  /** @returns whether nothing is left to do */
+  async #attempt(signal: AbortSignal): Promise<boolean> {
+    const { cluster, backend } = this.#parts
+    const isReported = this.#reportedRevision !== this.#comparedRevision
+    if (!this.isAside && !isReported && !hasMark(backend, 'stateInDoubt')) return true
+    const sources = (): Member[] => cluster.members().filter(({ id }) => this.#sourceIds.includes(id))
+    if (sources().length === 0) await this.#compare()
+    return sources().length === 0 ? !this.isAside : this.#resync(sources(), signal)
+  }
+
+  async #compare(): Promise<void> {
+    const { memberId, config, backend, alarms, proposer, logger } = this.#parts
+    const fields = { 'local-member-id': hexId(memberId) }
+    const revision = this.#reportedRevision
+    const wasDisarmed = hasMark(backend, 'stateInDoubt')
+    const majority = await findMajority(this.#parts)
+    this.#comparedRevision = revision
+    if (majority.is === 'different') {
+      this.#sourceIds = majority.memberIds
+      if (!config.autoRepair) return
+      logger.error(
+        'the data of this member differs from the majority; sending its clients to other members',
+        {
+          ...fields,
+          'majority-member-ids': majority.memberIds.map(hexId),
+        },
+      )
+      setMark(backend, 'stateDiverged')
+      this.isAside = true
+      this.#parts.onDiverged()
+      await backend.commit()
+      return
+    }
+    if (wasDisarmed) clearMark(backend, 'stateInDoubt')
+    if (majority.is === 'missing') {
+      logger.error('cannot resync the database; no majority of members has the same data', {
+        ...fields,
+        advice: ADVICE,
+      })
+      return
+    }
+    clearMark(backend, 'stateDiverged')
+    this.#readMark()
+    logger.info('the data of this member matches the majority', fields)
+    // A check that started before the resync may have raised the alarm again for the old data.
+    if (wasDisarmed && alarms.isCorrupt(memberId))
+      await proposer.alarm({ action: DEACTIVATE, memberID: memberId, alarm: CORRUPT })
+  }
+
+  /** @returns false if all sources run etcd @throws the error of the last source that has failed */
+  async #resync(sources: readonly Member[], signal: AbortSignal): Promise<boolean> {
+    const { memberId, backend, leaderTransfer, resync, logger } = this.#parts
+    const fields = { 'local-member-id': hexId(memberId) }
+    await leaderTransfer.toOneOf(sources)
+    const errors: unknown[] = []
+    for (const source of sources) {
+      const wasDisarmed = hasMark(backend, 'stateInDoubt')
+      const keptPath = await resync
+        .resyncFrom(source, signal)
+        .catch((error: unknown) => void errors.push(error))
+      signal.throwIfAborted()
+      if (keptPath === undefined) continue
+      logger.warn('resynced the database', {
+        ...fields,
+        'remote-member-id': hexId(source.id),
+        'previous-database': keptPath,
+        advice: `delete that file once you know that the majority was right; ${ADVICE}`,
+      })
+      if (wasDisarmed) setMark(backend, 'stateInDoubt') // the next round verifies the new database
+      this.#sourceIds = []
+      this.#readMark()
+      return true
+    }
+    if (errors.length > 0) throw errors.at(-1)
+    clearMark(backend, 'stateInDoubt')
+    logger.error(
+      'only members that run etcd have the correct data: remove this member and add it again',
+      fields,
+    )
+    return false
+  }
+}

@@ -1,0 +1,175 @@
+// A member that a majority contradicts steps aside and resyncs, while the others take writes.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { etcdserverpb, mvccpb } from '@etcd-ts/api'
+import { toBytes, watchCreate } from '@etcd-ts/testkit'
+import { OperatedCluster } from '../operated-cluster.ts'
+import type { Node } from '../sim-node.ts'
+
+const { Compact, Put, Range, Txn } = etcdserverpb.KVService
+const { Alarm } = etcdserverpb.MaintenanceService
+const { Watch } = etcdserverpb.WatchService
+const key = toBytes('key')
+const REJECTION = /its data differs from that of the majority/
+
+async function start(t: TestContext, members = 3, ...flags: string[]): Promise<OperatedCluster> {
+  const cluster = await OperatedCluster.start({
+    members,
+    hasWireClients: true,
+    flags: ['--compact-hash-check-time=1s', ...flags],
+  })
+  t.after(() => cluster.close())
+  assert.equal(await cluster.ask(Put, { key, value: toBytes('right') }), '')
+  await cluster.pass(1000)
+  return cluster
+}
+
+/** Writes past Raft. */
+function write({ parts }: Node, value: string): void {
+  parts.store.put(etcdserverpb.PutRequest.create({ key, value: toBytes(value) }))
+}
+
+/** Gives `node` this many more revisions than the others, and another value. */
+function diverge(cluster: OperatedCluster, node: Node, lead = 0): void {
+  for (const each of cluster.nodes)
+    for (let left = each === node ? 2 + lead : 2; left > 0; left--)
+      write(each, each === node ? 'wrong' : 'right')
+}
+
+const isOfKey = (row: Uint8Array): boolean => Buffer.from(mvccpb.KeyValue.decode(row).key).equals(key)
+
+function valueAt({ parts }: Node): string {
+  const [row] = parts.backend
+    .range('key')
+    .filter(([, value]) => isOfKey(value))
+    .slice(-1)
+  return Buffer.from(mvccpb.KeyValue.decode(row![1]).value).toString()
+}
+
+async function compact(cluster: OperatedCluster): Promise<void> {
+  assert.equal(await cluster.ask(Compact, { revision: BigInt(cluster.leader!.parts.store.revision) }), '')
+}
+
+function logged(cluster: OperatedCluster, text: string): Promise<void> {
+  return cluster.until(text, () => cluster.journal.some((line) => line.includes(text)))
+}
+
+function countOf(cluster: OperatedCluster, text: string): number {
+  return cluster.journal.filter((line) => line.includes(text)).length
+}
+
+/** @returns a function that lets the members send their databases again */
+function withholdDatabases({ nodes }: OperatedCluster): () => void {
+  let isWithheld = true
+  for (const { parts } of nodes) {
+    const deliver = parts.snapshots.deliver.bind(parts.snapshots)
+    parts.snapshots.deliver = (to) => (isWithheld ? Promise.resolve(false) : deliver(to))
+  }
+  return () => void (isWithheld = false)
+}
+
+async function resynced(cluster: OperatedCluster, node: Node): Promise<void> {
+  await cluster.until('a resync', () => countOf(cluster, 'resynced the database') > 0, 120_000)
+  await cluster.until('service', () => node.parts.selfHealing.condition.is === 'serving')
+  assert.equal(await cluster.ask(Range, { key }, node), '')
+  assert.deepEqual(new Set(cluster.serving.map(valueAt)), new Set(['right']))
+}
+
+for (const role of ['leader', 'follower'] as const)
+  for (const { name, lead } of [
+    { name: 'another value', lead: 0 },
+    { name: 'an extra revision', lead: 1 },
+    { name: 'a missing revision', lead: -1 },
+  ])
+    void test(`a ${role} with ${name} resyncs in an idle cluster that is compacted at its latest revision`, async (t) => {
+      const cluster = await start(t)
+      const node = cluster[role]!
+      diverge(cluster, node, lead)
+      await compact(cluster)
+      await resynced(cluster, node)
+      await cluster.pass(5000)
+      assert.equal(countOf(cluster, 'resynced the database'), 1)
+    })
+
+void test('a diverged member serves no data, also after a restart, while the others take writes', async (t) => {
+  const cluster = await start(t)
+  const node = cluster.leader!
+  const watch = cluster.network.transportTo(node, 'root').grpc.stream(Watch.path)
+  watch.write(Watch.request.encode(watchCreate({ key: 'other' })))
+  const ended = new Promise<string>((resolve) => (watch.onEnd = ({ message }) => resolve(message)))
+  const release = withholdDatabases(cluster)
+  diverge(cluster, node)
+  await compact(cluster)
+  assert.match(await cluster.settle('the end of the watch', ended), REJECTION)
+  await cluster.until('another leader', () => cluster.leader !== undefined && cluster.leader !== node)
+
+  const read = { key, serializable: true }
+  const assertAside = async (): Promise<void> => {
+    for (const request of [read, { key }]) assert.match(await cluster.ask(Range, request, node), REJECTION)
+    const success = [{ request: { case: 'requestRange', value: read } }] as const
+    assert.match(await cluster.ask(Txn, { success: [...success] }, node), REJECTION)
+    assert.match(await cluster.ask(Put, { key }, node), REJECTION)
+    assert.equal(await cluster.ask(Put, { key: toBytes('other') }), '')
+  }
+  await assertAside()
+  cluster.end(node, 'kill')
+  cluster.start(node)
+  await cluster.until('the restart', () => node.isReady)
+  await assertAside()
+  release()
+  await resynced(cluster, node)
+})
+
+void test('a diverged member still votes, and resyncs from the last of the majority', async (t) => {
+  const cluster = await start(t)
+  const [node, other] = cluster.nodes.filter((each) => each !== cluster.leader) as [Node, Node]
+  const release = withholdDatabases(cluster)
+  diverge(cluster, node)
+  await compact(cluster)
+  await logged(cluster, 'failed to resync')
+  cluster.end(other, 'kill')
+  assert.equal(await cluster.ask(Put, { key: toBytes('other') }), '')
+  release()
+  await resynced(cluster, node)
+})
+
+void test('a member that has restarted since the compaction completes the majority', async (t) => {
+  const cluster = await start(t, 3, '--compact-hash-check-time=30s')
+  const [node, other] = cluster.nodes.filter((each) => each !== cluster.leader) as [Node, Node]
+  diverge(cluster, node)
+  await compact(cluster)
+  await cluster.pass(1000)
+  cluster.end(other, 'kill')
+  cluster.start(other)
+  await resynced(cluster, node)
+  assert.ok(countOf(cluster, 'cannot identify the corrupted members') > 0)
+})
+
+void test('without a majority, both members keep serving, and compare their data once', async (t) => {
+  const cluster = await start(t, 2)
+  diverge(cluster, cluster.follower)
+  await compact(cluster)
+  await cluster.pass(20_000)
+  assert.equal(countOf(cluster, 'no majority of members has the same data'), 2)
+  for (const node of cluster.nodes) assert.equal(await cluster.ask(Range, { key }, node), '')
+})
+
+void test('with --auto-repair=false, a member resyncs only when its alarm is disarmed', async (t) => {
+  const cluster = await start(t, 3, '--auto-repair=false')
+  const [node, other] = cluster.nodes.filter((each) => each !== cluster.leader) as [Node, Node]
+  diverge(cluster, node, 1)
+  await compact(cluster)
+  await logged(cluster, 'Detected compaction hash mismatch')
+  await cluster.pass(5000)
+  assert.equal(await cluster.ask(Range, { key }, node), '')
+  assert.equal(valueAt(node), 'wrong')
+
+  // Now only the leader has the hash of the compaction.
+  cluster.end(other, 'kill')
+  cluster.start(other)
+  await cluster.rejoin()
+  const alarm = { memberID: node.parts.memberId, alarm: etcdserverpb.AlarmType.CORRUPT }
+  for (const action of [etcdserverpb.AlarmAction.ACTIVATE, etcdserverpb.AlarmAction.DEACTIVATE])
+    assert.equal(await cluster.ask(Alarm, { action, ...alarm }), '')
+  await resynced(cluster, node)
+})
