@@ -7,7 +7,7 @@ import { type CancelReason, type StreamCall, type UnaryCall, writeChunked } from
 import { Code, type Status } from './call/status.ts'
 import { MemoryBudget } from './budget/memory-budget.ts'
 import { FrameType, Setting } from './http2/frames.ts'
-import { data, frame, headers, message, RawPeer, uint32 } from './testing/raw-peer.ts'
+import { data, frame, headers, message, RawPeer, settings, uint32 } from './testing/raw-peer.ts'
 import { startServer, streaming, unary } from './testing/test-server.ts'
 
 const DO = '/test.Test/Do'
@@ -27,6 +27,19 @@ function received(peer: RawPeer, streamId: number): number {
     .filter((f) => f.type === FrameType.Data && f.streamId === streamId)
     .reduce((sum, f) => sum + f.payload.length, 0)
 }
+
+void test('SETTINGS are acknowledged before the DATA that they allow', async () => {
+  const server = await startServer({ services: unary((call) => call.respond(Buffer.alloc(100, 'x'))) })
+  const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, 0])
+  peer.send(headers(1, DO), data(1, message(''), true))
+  await peer.headers(1)
+  await peer.sync()
+  peer.send(frame(FrameType.Settings, 0, 0, settings([Setting.InitialWindowSize, 10])))
+  assert.equal((await peer.next(() => true)).type, FrameType.Settings)
+  assert.equal((await peer.type(FrameType.Data)).payload.length, 10)
+  peer.destroy()
+  await server.stop()
+})
 
 void test('a message waits for the windows and is sent in the frames that they allow', async () => {
   const server = await startServer({ services: unary((call) => call.respond(Buffer.alloc(100, 'x'))) })

@@ -1,5 +1,7 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { freemem, totalmem } from 'node:os'
+
+const CGROUPS = '/sys/fs/cgroup'
 
 /** Returns a soft resource limit of this process, in files or bytes. Infinity if there is none, or outside Linux. */
 export function processLimit(name: 'open files' | 'address space'): number {
@@ -11,34 +13,49 @@ export function processLimit(name: 'open files' | 'address space'): number {
   }
 }
 
-/** The memory that this process may use, in bytes: the limit of its cgroup, or else all of the machine's. */
+/** The memory that this process may use, in bytes: the lowest limit of its cgroup and those above it, or else all of the machine's. */
 export function memoryLimitBytes(): number {
-  // libuv reports the lower of two limits. That suits cgroup v2, which throttles a process above `memory.high`. The soft
-  // limit of v1 only says whose memory is reclaimed first. bin/etcd makes the same correction for the heap.
-  const reported = process.constrainedMemory() || 0
-  if (reported !== Number(readCgroup(1, 'soft_limit_in_bytes')))
-    return Math.min(totalmem(), reported || Infinity)
-  const inherited = /^hierarchical_memory_limit (\d+)/m.exec(readCgroup(1, 'stat') ?? '')?.[1]
-  return Math.min(totalmem(), Number(inherited ?? readCgroup(1, 'limit_in_bytes') ?? Infinity))
+  return tightestCgroup().limitBytes
 }
 
-/** The memory that is left for the page cache now, in bytes, in this process's cgroup and on the machine. */
+/** The memory that is left for the page cache now, in bytes, in the cgroup that limits this process and on the machine. */
 export function pageCacheBytes(): number {
-  const stat = readCgroup(1, 'stat') ?? readCgroup(2, 'stat') ?? ''
+  const { limitBytes, directory } = tightestCgroup()
+  const stat = directory === undefined ? '' : readOrEmpty(`${directory}/memory.stat`)
   const cgroupBytes = Number(/^(?:total_rss|anon) (\d+)/m.exec(stat)?.[1] ?? 0)
   // On Linux, `freemem` includes the page cache.
-  return Math.min(freemem(), memoryLimitBytes() - Math.max(cgroupBytes, anonymousBytes()))
+  return Math.min(freemem(), limitBytes - Math.max(cgroupBytes, anonymousBytes()))
 }
 
-function readCgroup(version: 1 | 2, name: string): string | undefined {
-  const [pattern, mount] = version === 1 ? [/^\d+:memory:(.*)/m, '/memory'] : [/^0::(.*)/m, '']
+/**
+ * libuv sees only the process's own cgroup, and takes the soft limit of v1 for a limit, although that only says whose memory is
+ * reclaimed first. `memory.high` of v2 does count, because the kernel throttles a process above it. bin/etcd follows the same rules.
+ */
+function tightestCgroup(): { readonly limitBytes: number; readonly directory?: string } {
+  const groups = readOrEmpty('/proc/self/cgroup')
+  const v1 = /^\d+:memory:(.*)/m.exec(groups)?.[1]
+  const [mount, own] = v1 === undefined ? [CGROUPS, /^0::(.*)/m.exec(groups)?.[1]] : [`${CGROUPS}/memory`, v1]
+  let tightest: ReturnType<typeof tightestCgroup> = { limitBytes: totalmem() }
+  // A container has its own cgroup mounted as the root, so the directories of its path may not exist.
+  for (const names = own?.split('/') ?? []; names.length > 0; names.pop()) {
+    const directory = mount + names.join('/')
+    const read = (name: string): string => readOrEmpty(`${directory}/memory.${name}`)
+    // In v1, that line also shows the limits above a container's root.
+    const limits =
+      v1 === undefined
+        ? [read('max'), read('high')]
+        : [read('limit_in_bytes'), /^hierarchical_memory_limit (\d+)/m.exec(read('stat'))?.[1]]
+    const limitBytes = Math.min(...limits.map((text) => Number(text) || Infinity))
+    if (limitBytes <= tightest.limitBytes) tightest = { limitBytes, directory }
+  }
+  return tightest
+}
+
+function readOrEmpty(path: string): string {
   try {
-    const [, own = ''] = pattern.exec(readFileSync('/proc/self/cgroup', 'utf8')) ?? []
-    const fileIn = (cgroup: string): string => `/sys/fs/cgroup${mount}${cgroup}/memory.${name}`
-    // A container has its own cgroup mounted as the root.
-    return readFileSync(fileIn(existsSync(fileIn(own)) ? own : ''), 'latin1')
+    return readFileSync(path, 'utf8')
   } catch {
-    return undefined // the other version, or not Linux
+    return '' // not Linux, or a cgroup without this file
   }
 }
 

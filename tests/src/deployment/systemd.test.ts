@@ -14,6 +14,7 @@ import {
   ourPrograms,
   repositoryRoot,
 } from '@etcd-ts/testkit'
+import { readColdValues, skipWithoutEviction } from '../common/cold-read.ts'
 import { exercise, tls } from './exercise.ts'
 import { ALLOW, KILL, type Rule, filtered, skipWithoutSeccomp as skip } from './seccomp.ts'
 
@@ -100,6 +101,13 @@ void test(
     assert.doesNotMatch(server.log.lines.join('\n'), /failed to notify/)
   },
 )
+
+void test("the unit's filters allow cold reads", { skip: skip || skipWithoutEviction }, async (t) => {
+  const program = { ...ourServer(), command: filtered([ETCD], unitRules(), KILL) }
+  const server = await ServerProcess.start(t, { program })
+  await readColdValues(t, server)
+  assert.equal((await server.stop()).signal, 'SIGTERM')
+})
 
 void test('a member notifies a socket in the abstract namespace', { skip }, async (t) => {
   const socket = `@etcd-ts-test-${process.pid}`

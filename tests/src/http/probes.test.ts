@@ -166,6 +166,31 @@ for (const hasTls of [false, true]) {
       assert.match(await bodyOf(t, withBody('GET /v2/keys/hidden?quorum=true', '')), /Key not found/)
     })
 
+    void test('requests that offer an upgrade keep their place among pipelined ones', async (t) => {
+      const offers = ['', 'h2c', 'websocket', 'h2c', ''].map((protocol) =>
+        protocol === '' ? '' : `Connection: Upgrade\r\nUpgrade: ${protocol}\r\n`,
+      )
+      const grant = (id: number, offer: string): string =>
+        withBody('POST /v3/lease/grant', `{"ID":${id},"TTL":600}`, offer)
+      const client = new RawHttp(t, addresses.client)
+      await client.send(offers.map((offer, i) => grant(100 + i, offer)).join(''))
+      for (const i of offers.keys())
+        assert.match((await client.response())!.body, new RegExp(`"ID":"${100 + i}"`))
+      // Over TLS, the next request can arrive before the member learns that it has sent a response.
+      for (let id = 200; id < 250; id++) {
+        await client.send(grant(id, offers[1]!))
+        assert.match((await client.response())!.body, new RegExp(`"ID":"${id}"`))
+      }
+      await client.send(grant(300, 'Connection: Upgrade, close\r\nUpgrade: h2c\r\n'))
+      assert.match(await client.rest(), /"ID":"300"/)
+
+      for (const [listener, [path]] of Object.entries(PAGES)) {
+        const other = new RawHttp(t, addresses[listener as keyof typeof PAGES])
+        await other.send(offers.map((offer) => withBody(`GET ${path}`, '', offer)).join(''))
+        for (const _ of offers) assert.match((await other.response())!.statusLine, / 200 /, listener)
+      }
+    })
+
     void test('a request that waits ends with its input, whether that comes early or late', async (t) => {
       const lock = withBody('POST /v3/lock/lock', '{"name":"bA==","lease":"7"}')
       for (const id of [6, 7]) await bodyOf(t, withBody('POST /v3/lease/grant', `{"ID":${id},"TTL":600}`))

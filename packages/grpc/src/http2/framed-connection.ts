@@ -424,10 +424,11 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
       else this.fail(ErrorCode.FlowControlError, 'invalid INITIAL_WINDOW_SIZE')
       if (this.closed) return
     }
+    // The peer applies its settings when they are acknowledged (RFC 9113, 6.5.3), and a larger window releases DATA.
+    writeSettingsAck(this.output)
     // Applied once per frame, however often the frame repeats the setting.
     if (!this.#changeInitialWindow(initialWindow)) return
     this.handshaken = true
-    writeSettingsAck(this.output)
     this.onSettings()
   }
 

@@ -365,7 +365,8 @@ export class Sender {
   addStreamWindow(stream: Stream, increment: number): boolean {
     if (stream.sendWindow + increment > WINDOW_MAX) return false
     stream.sendWindow += increment
-    if (stream.pending !== undefined && stream.sendWindow > 0) {
+    // While SETTINGS shrink the windows one by one, the other streams must not send into their old ones.
+    if (increment > 0 && stream.pending !== undefined && stream.sendWindow > 0) {
       this.#enqueue(stream)
       this.pump()
     }

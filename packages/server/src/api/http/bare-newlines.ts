@@ -33,7 +33,7 @@ export function correctBareNewlines(socket: Socket): void {
     if (strict.length > head.length) corrected.add(socket)
     if (corrected.has(socket)) {
       chunk = Buffer.from(strict.slice(tail.length), 'latin1')
-      // Nothing behind this head reaches the parser, which would hand an upgrade over at once, ahead of the first response.
+      // Nothing behind this head reaches the parser, because a proxy may have taken it for a body.
       if (end !== null) socket.off('data', onData)
     } else if (end !== null) leave()
     tail = text.slice(-2)

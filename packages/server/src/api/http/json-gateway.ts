@@ -35,7 +35,6 @@ import { GatewayWebSockets, subprotocolOf } from './websocket-exchange.ts'
 import { HttpExchange } from './http-exchange.ts'
 import type { HttpRequest, StreamedRequest, StreamedResponse } from './messages.ts'
 import { parseTarget, redirect } from './target.ts'
-import { isWebSocketUpgrade } from './upgrade.ts'
 
 export interface GatewayOptions {
   /** Limit on concurrent calls across all clients. Further calls are queued. */
@@ -121,23 +120,22 @@ export class JsonGateway {
     return true
   }
 
-  /**
-   * Upgrades a request to a WebSocket.
-   *
-   * @param head bytes that were read from the connection after the request headers
-   * @returns false, leaving the request untouched, unless it is a WebSocket request for a gateway path
-   */
-  upgrade(request: IncomingMessage, head: Buffer): boolean {
+  /** Whether the gateway serves this WebSocket handshake. */
+  canUpgrade(request: IncomingMessage): boolean {
     const path = gatewayPathOf(request)
-    if (path === undefined || !isWebSocketUpgrade(request)) return false
+    if (path === undefined) return false
     const method = gatewayMethods.get(path)
     const isUnary = method?.clientStreaming === false && !method.serverStreaming
-    if (!isUnary && subprotocolOf(request.headers) === UNARY_SUBPROTOCOL) return false
+    return isUnary || subprotocolOf(request.headers) !== UNARY_SUBPROTOCOL
+  }
+
+  /** @param head bytes that were read from the connection after the request headers */
+  upgrade(request: IncomingMessage, head: Buffer): void {
+    const method = gatewayMethods.get(gatewayPathOf(request)!)
     this.#webSockets.accept(request, head, (exchange) => {
       if (method === undefined) exchange.end(errorEnding(NOT_FOUND))
       else this.#call(method, exchange)
     })
-    return true
   }
 
   /** Terminates the WebSockets. Closing the HTTP server does not, because it no longer tracks upgraded connections. */

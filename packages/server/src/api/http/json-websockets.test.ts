@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { type Server, createServer } from 'node:http'
+import type { Server } from 'node:http'
 import { type AddressInfo, type Socket, connect } from 'node:net'
 import { after, before, describe, test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { type CancelReason, type Metadata, type Method, type StreamCall, writeChunked } from '@etcd-ts/grpc'
 import { WebSocket } from 'ws'
 import { BrowserGuard } from '../../member/frontend/browser-guard.ts'
-import { clientHttpHandler, clientHttpUpgrade } from '../../member/frontend/client-http.ts'
+import { createHttpServer } from './node-server.ts'
+import { clientHttpHandler, clientWebSockets } from '../../member/frontend/client-http.ts'
 import { JsonGateway } from './json-gateway.ts'
 import { failingBarrier } from '../../common/log/testing/failing-barrier.ts'
 
@@ -64,9 +65,11 @@ before(async () => {
     trustsCertificates: false,
     browsers: new BrowserGuard({ hostWhitelist: ['127.0.0.1'], cors: ['*'] }, () => []),
   }
-  server = createServer(clientHttpHandler(parts, failingBarrier))
-  const upgrade = clientHttpUpgrade(parts, server)
-  server.on('upgrade', (request, _socket, head: Buffer) => upgrade(request, head))
+  server = createHttpServer(
+    clientHttpHandler(parts, failingBarrier),
+    { barrier: failingBarrier },
+    clientWebSockets(parts),
+  )
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   port = (server.address() as AddressInfo).port
 })

@@ -7,6 +7,7 @@ import { MeteredConnection } from './metered-connection.ts'
 import { NodeResponse } from './node-response.ts'
 import { sendInternalError } from './responses.ts'
 import { sendBadRequest } from './target.ts'
+import { type Upgrades, declineUpgrades } from './upgrade.ts'
 
 const HEADERS_TIMEOUT_MS = 10_000
 /** Large, because a v2 client may send a whole value in the query string. */
@@ -26,6 +27,7 @@ export interface HttpServerParts {
 export function createHttpServer(
   handle: (request: IncomingMessage, response: ServerResponse) => void,
   { barrier, budget }: HttpServerParts,
+  upgrades?: Upgrades,
 ): Server {
   const server = createServer({
     ServerResponse: NodeResponse as typeof ServerResponse,
@@ -38,6 +40,14 @@ export function createHttpServer(
   // Without this, node:http closes a connection whose client has closed its sending side before the response is ready.
   Object.assign(server, { httpAllowHalfOpen: true })
   server.on('connection', correctBareNewlines)
+  const accepts = (request: IncomingMessage): boolean => upgrades?.accepts(request) === true
+  server.on('connection', (socket) => declineUpgrades(socket, accepts))
+  server.on('upgrade', (request, socket, head) =>
+    barrier.run(
+      () => upgrades!.handle(request, head),
+      () => socket.destroy(),
+    ),
+  )
   if (budget !== undefined)
     server.on('connection', (socket: Socket) => MeteredConnection.attach(socket, budget))
   server.on('request', (request, response) => {

@@ -1,54 +1,80 @@
-import { type IncomingMessage, STATUS_CODES, type Server } from 'node:http'
+import { type IncomingMessage, STATUS_CODES, type ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 
 export function isWebSocketUpgrade({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket'
 }
 
-interface ParsedSocket extends Duplex {
-  readonly parser: {
-    onIncoming: (request: IncomingMessage & { upgrade: boolean }, keepsAlive: boolean) => number
-  }
+/** The WebSockets of an HTTP/1.1 server. Any other request is served as if it had no Upgrade header. */
+export interface Upgrades {
+  accepts(request: IncomingMessage): boolean
+  /** @param head bytes that were read from the connection after the request headers */
+  handle(request: IncomingMessage, head: Buffer): void
 }
 
-/** The result of `onIncoming` with which the parser stops after the headers. */
+interface Parser {
+  onIncoming: (request: IncomingMessage & { upgrade: boolean }, keepsAlive: boolean) => number
+  /** @returns how many bytes it has parsed */
+  execute(chunk: Buffer): number | Error
+  /** The head of a request at which the parser has stopped, without its Upgrade header. */
+  declinedHead?: Buffer | undefined
+}
+
+interface ParsedSocket extends Duplex {
+  readonly parser: Parser
+  /** The response that is being sent. */
+  readonly _httpMessage?: ServerResponse | null
+}
+
+/** The result of `onIncoming` with which the parser stops after the headers, and takes what follows for the next request. */
 const STOP_AFTER_HEADERS = 2
 
 /**
- * Leaves the body of an upgrade request on the socket, where `serveWithoutUpgrade` needs it. Node 26 would consume it.
- * Declining the upgrade with `shouldUpgradeCallback` would lose the requests that arrive in the same read.
+ * Makes the parser of a connection that node:http has just taken go on after an upgrade that is declined.
  *
- * Call this right after node:http has taken the socket.
+ * node:http's own `shouldUpgradeCallback` loses the requests that arrive in the same read, and ignores the errors in the next one.
+ * So the parser is stopped, and gets the request again without its Upgrade header. The request thereby keeps its place among the
+ * pipelined ones.
  */
-export function keepUpgradeBodies(socket: Duplex): void {
+export function declineUpgrades(socket: Duplex, accepts: Upgrades['accepts']): void {
   const { parser } = socket as ParsedSocket
   const { onIncoming } = parser
+  let previous: IncomingMessage | undefined
+  // node:http reuses its parsers, also for other servers.
+  parser.execute = executeAll
   parser.onIncoming = (request, keepsAlive) => {
-    const result = onIncoming(request, keepsAlive)
-    return request.upgrade ? STOP_AFTER_HEADERS : result
+    if (!request.upgrade || request.method === 'CONNECT') return onIncoming((previous = request), keepsAlive)
+    // An upgrade would overtake the responses that are still due.
+    const sending = (socket as ParsedSocket)._httpMessage
+    const isNext = !sending || (sending.req === previous && sending.writableEnded)
+    if (isNext && accepts(request)) return STOP_AFTER_HEADERS
+    request.upgrade = false
+    // The parser would take no second head after a connection's last request, and nothing behind that request counts.
+    if (!keepsAlive) return onIncoming(request, keepsAlive)
+    parser.declinedHead = headWithoutUpgrade(request)
+    return STOP_AFTER_HEADERS
   }
 }
 
-const UPGRADE_HEADERS: ReadonlySet<string> = new Set(['upgrade', 'connection', 'http2-settings'])
-
-/**
- * Serves a request as if it had no Upgrade header, as a server that does not support the protocol would.
- *
- * node:http has already detached the connection, so the request is re-serialized and the socket is fed back as a new
- * connection.
- *
- * @param head bytes that were read from the connection after the request headers
- */
-export function serveWithoutUpgrade(server: Server, request: IncomingMessage, head: Buffer): void {
-  const { method, url, httpVersion, rawHeaders, socket } = request
-  let text = `${method} ${url} HTTP/${httpVersion}\r\n`
-  for (let i = 0; i + 1 < rawHeaders.length; i += 2) {
-    if (!UPGRADE_HEADERS.has(rawHeaders[i]!.toLowerCase()))
-      text += `${rawHeaders[i]}: ${rawHeaders[i + 1]}\r\n`
+function executeAll(this: Parser, chunk: Buffer): number | Error {
+  const parser = Object.getPrototypeOf(this) as Parser
+  for (let offset = 0; ;) {
+    const parsed = parser.execute.call(this, offset === 0 ? chunk : chunk.subarray(offset))
+    const { declinedHead } = this
+    this.declinedHead = undefined
+    if (parsed instanceof Error) return parsed
+    offset += parsed
+    if (declinedHead === undefined) return offset
+    const repeated = parser.execute.call(this, declinedHead)
+    if (repeated instanceof Error) return repeated
   }
-  socket.unshift(Buffer.concat([Buffer.from(`${text}\r\n`, 'latin1'), head]))
-  server.emit('connection', socket)
-  socket.resume()
+}
+
+function headWithoutUpgrade({ method, url, httpVersion, rawHeaders }: IncomingMessage): Buffer {
+  let text = `${method} ${url} HTTP/${httpVersion}\r\n`
+  for (let i = 0; i + 1 < rawHeaders.length; i += 2)
+    if (rawHeaders[i]!.toLowerCase() !== 'upgrade') text += `${rawHeaders[i]}: ${rawHeaders[i + 1]}\r\n`
+  return Buffer.from(`${text}\r\n`, 'latin1')
 }
 
 /** Rejects a WebSocket handshake, and advertises the supported version (RFC 6455, 4.4). */

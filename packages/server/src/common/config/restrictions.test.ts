@@ -185,8 +185,13 @@ for (const [yaml, key] of [
     assert.throws(() => startWithFile(yaml), saying(`set ${placeOf(key)} `)))
 }
 
-void test('a duplicate key does not lift a restriction', () =>
-  assert.throws(() => startWithFile('enable-v2: false\nenable-v2: true'), /c\.yml:2: .* delete one of them/))
+for (const yaml of [
+  'enable-v2: false\nenable-v2: true',
+  'enable-v2: false\nenable-v2:',
+  'peer-transport-security: { trusted-ca-file: ca.pem }\npeer-transport-security: { cert-file: c.pem }',
+])
+  void test(`a duplicate key does not lift a restriction: ${JSON.stringify(yaml)}`, () =>
+    assert.throws(() => startWithFile(yaml), /c\.yml:1: .* line 2 replaces it; delete one of them/))
 
 void test('a variable that names a file with the restriction is not ignored', () =>
   assert.throws(

@@ -11,6 +11,7 @@ import {
   parseAllDocuments,
   parseDocument,
   visit,
+  type CST,
   type Document,
   type YAMLParseError,
 } from 'yaml'
@@ -42,6 +43,34 @@ export class YamlError extends Error {
 
 export function isYamlMap(value: YamlValue): value is YamlMap {
   return typeof value === 'object' && value !== null && 'pairs' in value
+}
+
+/** Indents the later lines of each `[ … ]` and `{ … }` whose indentation YAML rejects, and etcd does not. No line moves. */
+export function withIndentedFlows(text: string): string {
+  const start = firstFlowOf(text, ({ end }) => end.length === 0)?.offset
+  if (start === undefined) return text
+  // At the top level, any indentation is valid.
+  const closer = firstFlowOf(text.slice(start), () => true)?.end[0]
+  if (closer === undefined) return text
+  const flow = text.slice(start, start + closer.offset)
+  const indent = ' '.repeat(start - text.lastIndexOf('\n', start))
+  const indented = flow.replaceAll(new RegExp(`\n(?!${indent})`, 'g'), `\n${indent}`)
+  return indented === flow
+    ? text
+    : withIndentedFlows(text.slice(0, start) + indented + text.slice(start + flow.length))
+}
+
+function firstFlowOf(
+  text: string,
+  matches: (flow: CST.FlowCollection) => boolean,
+): CST.FlowCollection | undefined {
+  let found: CST.FlowCollection | undefined
+  visit(parseDocument(text, { keepSourceTokens: true, uniqueKeys: false, logLevel: 'silent' }), {
+    Collection(_, { srcToken }) {
+      if (srcToken?.type === 'flow-collection' && matches(srcToken)) found ??= srcToken
+    },
+  })
+  return found
 }
 
 /** Parses the first document of `text`, whose line endings must be LF. Null if it is empty. @throws YamlError */

@@ -1,4 +1,3 @@
-import type { IncomingMessage, Server } from 'node:http'
 import { COMPAT_VERSION } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type { Barrier } from '@etcd-ts/platform'
@@ -27,7 +26,7 @@ import { hasTwoHosts } from '../../api/http/node-server.ts'
 import { sendMetrics } from '../../api/http/metrics-page.ts'
 import { type PprofParts, handlePprof } from '../../api/http/pprof.ts'
 import { type RequestTarget, sendBadRequest, parseTarget, redirectsToClean } from '../../api/http/target.ts'
-import { keepUpgradeBodies, rejectWebSocket, serveWithoutUpgrade } from '../../api/http/upgrade.ts'
+import { type Upgrades, isWebSocketUpgrade, rejectWebSocket } from '../../api/http/upgrade.ts'
 import { type VersionParts, handleVersion } from '../../api/http/version.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { MetricsPage } from '../../common/metrics/index.ts'
@@ -46,7 +45,7 @@ export interface ClientHttpParts {
     }
   readonly metrics: () => Promise<MetricsPage>
   /** Serves `/v3/...`; undefined with `--enable-grpc-gateway=false`. */
-  readonly gateway: Pick<JsonGateway, 'handle' | 'upgrade'> | undefined
+  readonly gateway: Pick<JsonGateway, 'handle' | 'canUpgrade' | 'upgrade'> | undefined
   readonly console: boolean
   /** Serves `/debug/pprof/`; undefined without `--enable-pprof`. */
   readonly pprof?: PprofParts | undefined
@@ -175,23 +174,26 @@ export function plainV2Handler(
   }
 }
 
-/** Prepares `server` for upgrades, and returns their handler. Gateway paths can become WebSockets. All others are served without upgrading. */
-export function clientHttpUpgrade(
-  parts: ClientHttpParts,
-  server: Server,
-): (request: IncomingMessage, head: Buffer) => void {
-  server.on('connection', keepUpgradeBodies)
-  return (request, head) => {
-    const target = parseTarget(request.url ?? '/')
-    const mayUpgrade =
-      target !== undefined &&
-      !hasTwoHosts(request) &&
-      !parts.browsers.isUnlistedHost(request) &&
-      !expectsCommonName(parts, request, target) &&
-      request.method !== 'OPTIONS'
-    const rejection = mayUpgrade ? parts.browsers.rejectionOf(request) : undefined
-    if (rejection !== undefined) return rejectWebSocket(request.socket, rejection.status, rejection.text)
-    if (mayUpgrade && parts.gateway?.upgrade(request, head)) return
-    serveWithoutUpgrade(server, request, head)
+/** Gateway paths can become WebSockets. A request that the ordinary handler would reject is left to it. */
+export function clientWebSockets(parts: ClientHttpParts): Upgrades {
+  const { browsers, gateway } = parts
+  return {
+    accepts(request) {
+      const target = parseTarget(request.url ?? '/')
+      return (
+        target !== undefined &&
+        isWebSocketUpgrade(request) &&
+        !hasTwoHosts(request) &&
+        !browsers.isUnlistedHost(request) &&
+        !expectsCommonName(parts, request, target) &&
+        request.method !== 'OPTIONS' &&
+        (browsers.rejectionOf(request) !== undefined || gateway?.canUpgrade(request) === true)
+      )
+    },
+    handle(request, head) {
+      const rejection = browsers.rejectionOf(request)
+      if (rejection === undefined) gateway!.upgrade(request, head)
+      else rejectWebSocket(request.socket, rejection.status, rejection.text)
+    },
   }
 }

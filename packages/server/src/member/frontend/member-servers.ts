@@ -6,7 +6,7 @@ import { BrowserGuard } from './browser-guard.ts'
 import {
   type ClientHttpParts,
   clientHttpHandler,
-  clientHttpUpgrade,
+  clientWebSockets,
   handleMetrics,
   plainV2Handler,
 } from './client-http.ts'
@@ -109,14 +109,7 @@ export class MemberServers {
       browsers,
     }
     const handle = clientHttpHandler(parts, barrier)
-    const clientHttp = createHttpServer(handle, member.parts)
-    const upgrade = clientHttpUpgrade(parts, clientHttp)
-    clientHttp.on('upgrade', (request, socket, head) =>
-      barrier.run(
-        () => upgrade(request, head),
-        () => socket.destroy(),
-      ),
-    )
+    const clientHttp = createHttpServer(handle, member.parts, clientWebSockets(parts))
     const handleMetricsAlone: HttpHandler = (request, response) => {
       barrier.watch(serveMetricsListener(parts, request, response), () => sendInternalError(response))
     }
