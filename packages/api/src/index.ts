@@ -14,6 +14,7 @@ export {
   type ErrorReason,
   type ErrorRow,
 } from './errors.ts'
+export { surplusArguments } from './surplus-arguments.ts'
 export { GoFlagError, parseGoFlags, splitGoFlag } from './go-flags.ts'
 export {
   formatDuration,

@@ -7,7 +7,7 @@ import {
   MaintenanceService,
   WatchService,
 } from './generated/etcdserverpb.ts'
-import { DiagnosticsService, MembershipService } from './generated/etcdts.ts'
+import { DiagnosticsService, LeasesService, MembershipService } from './generated/etcdts.ts'
 import { HealthService } from './generated/grpc-health-v1.ts'
 import { ElectionService } from './generated/v3electionpb.ts'
 import { LockService } from './generated/v3lockpb.ts'
@@ -23,6 +23,7 @@ export const services: Readonly<Record<string, Service>> = {
   'v3electionpb.Election': ElectionService,
   'grpc.health.v1.Health': HealthService,
   'etcdts.Diagnostics': DiagnosticsService,
+  'etcdts.Leases': LeasesService,
   'etcdts.Membership': MembershipService,
 }
 

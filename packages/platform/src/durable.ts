@@ -10,7 +10,8 @@ import { type Disk, type DiskFile, errorCode, removeFile } from './disk.ts'
  * or has all of `content`. The directory must be durable already: see `makeDurableDirectory`.
  *
  * @param content the bytes, or a function that writes them
- * @param draft the temporary name, on the same file system. A crash may leave this file; the next call overwrites it
+ * @param draft the temporary name, on the same file system. A crash may leave this file; the next call overwrites it.
+ *   So the caller must hold the directory's lock; elsewhere, see `temporaryFile`
  * @param permissions default: 0o600
  */
 export async function writeDurably(

@@ -19,6 +19,7 @@ export {
   isSyncFailure,
   withPath,
 } from './disk.ts'
+export { temporaryDirectory, temporaryFile } from './temporary.ts'
 export { makeDurableDirectory, renameDurably, writeDurably, writeDurablyNow } from './durable.ts'
 export { directoryHolder, isLockFileName } from './disk-lock.ts'
 export { disableCopyOnWrite, isOnBtrfs } from './disk-btrfs.ts'

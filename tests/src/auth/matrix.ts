@@ -36,7 +36,7 @@ const NO_MEMBER = { ID: 1n, peerURLs: ['http://localhost:1'] }
 
 const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService, WatchService } =
   etcdserverpb
-const { DiagnosticsService, MembershipService } = etcdts
+const { DiagnosticsService, LeasesService, MembershipService } = etcdts
 const { HealthService } = healthpb
 const { LockService } = v3lockpb
 const { ElectionService } = v3electionpb
@@ -108,6 +108,7 @@ export const rows: readonly Row[] = [
   { method: ElectionService.Proclaim, request: { leader }, may: root },
   { method: ElectionService.Resign, request: { leader }, may: root },
 
+  { method: LeasesService.RevokeEmpty, request: {}, may: users },
   { method: MembershipService.SetWanted, request: NOBODY, may: root },
   { method: DiagnosticsService.Usage, request: {}, may: users },
   { method: DiagnosticsService.Activity, request: {}, may: root },

@@ -26,8 +26,8 @@ void test('a tool says that it has reached another member', async (t) => {
   for (const { tool = v3, words, code, text = mismatch } of [
     { words: 'endpoint health --cluster', code: 0 },
     { words: 'endpoint status --cluster', code: 0 },
-    { words: 'endpoint hashkv --cluster', code: 0 },
-    { words: 'defrag --cluster', code: 0 },
+    { words: 'endpoint hashkv --cluster', code: 1 },
+    { words: 'defrag --cluster', code: 1 },
     { words: 'doctor', text: 'reached m1 instead of m2' },
     { tool: v2, words: 'cluster-health', code: 0 },
   ]) {
@@ -52,6 +52,7 @@ void test('a tool says that it has reached another member', async (t) => {
   second.server.flags = [`--advertise-client-urls=${shared},${second.server.clientUrl}`]
   await second.server.start()
   await runWell(v3, 'endpoint', 'health', '--cluster')
+  await runWell(v3, 'endpoint', 'hashkv', '--cluster')
 })
 
 void test('any member may respond at the URL that a gRPC proxy advertises', async (t) => {

@@ -4,6 +4,7 @@ import { execFile, spawn } from 'node:child_process'
 import { test } from 'node:test'
 import { Client } from '@etcd-ts/client'
 import { OutputLog, SeededRandom, ServerProcess, firstSeed, freeAfter, ourCtlCommand } from '@etcd-ts/testkit'
+import { inTerminal, skipWithoutTerminal } from './in-terminal.ts'
 import { paste } from './run-tool.ts'
 
 const [program = '', ...programWords] = ourCtlCommand()
@@ -80,17 +81,41 @@ void test(`typed watches follow the keys that their words say (seed ${firstSeed}
     await log.waitFor(new RegExp(`"key":"${Buffer.from(key).toString('base64').replaceAll('+', '\\+')}"`))
 })
 
-void test('put warns of the arguments that it ignores, without showing them, also in a transaction', async (t) => {
+void test('a command that would drop a part of its input changes nothing', async (t) => {
   const server = await ServerProcess.start(t)
   const ctl = `etcdctl --endpoints=${server.endpoint}`
-  const warning = 'Warning: put ignores the arguments after the value. Quote a value that contains spaces.\n'
-  const get = `${ctl} get a --print-value-only`
-  for (const [line, stdout, stderr] of [
-    [`${ctl} put a New York && ${get}`, 'OK\nNew\n', warning],
-    [`printf '\\nput a San Jose\\n\\n\\n' | ${ctl} txn && ${get}`, 'SUCCESS\n\nOK\nSan\n', warning],
-    // The reader of standard error has left.
-    [`exec 3> >(:); wait $!; ${ctl} put a Los Angeles 2>&3 && ${get}`, 'OK\nLos\n', ''],
-    [`${ctl} put a 'New York' --lease 0`, 'OK\n', ''],
-  ] as const)
-    assert.deepEqual(await paste(line, '.'), { code: 0, stdout, stderr })
+  const txn = (input: string): string => `printf '${input}' | ${ctl} txn`
+  assert.equal((await paste(`${ctl} put a 'New York' ''`, '.')).code, 0)
+  for (const [line, code, error] of [
+    [`${ctl} put a Los secret`, 128, /at most 2 arguments/],
+    [txn('\\nput a San secret\\n\\n\\n'), 128, /at most 2 arguments/],
+    [txn('ver("a") = "1" ver("b") = "1"\\nput a 1\\n\\n\\n'), 3, /malformed comparison/],
+    [txn('\\nput a 1\\n\\n\\nput b 1\\n'), 3, /more input follows/],
+    [txn('\\ndel "a"z\\n\\n\\n'), 3, /missing space/],
+    [`${ctl} get a --keys-only -w json | ${ctl} import - --apply`, 3, /no values/],
+    [
+      `${ctl} get a -w json --keys-only | cat - <(echo '{"kvs":[{"key":"Yg==","value":"Yg=="}]}') | ${ctl} import - --apply`,
+      3,
+      /no values/,
+    ],
+  ] as const) {
+    const run = await paste(line, '.')
+    assert.equal(run.code, code, line)
+    assert.match(run.stderr, error)
+    assert.doesNotMatch(run.stderr, /secret/)
+  }
+  assert.equal((await paste(`${ctl} get '' --prefix`, '.')).stdout, 'a\nNew York\n')
+})
+
+void test('del of a range leaves time to cancel on a terminal', { skip: skipWithoutTerminal }, async (t) => {
+  const server = await ServerProcess.start(t)
+  const { screen, exited } = inTerminal(t, [
+    ...ourCtlCommand(),
+    `--endpoints=${server.endpoint}`,
+    'del',
+    'a',
+    'z',
+  ])
+  await screen.waitFor(/Keys between "a" and "z" will be deleted/)
+  assert.equal(await exited, 0)
 })

@@ -60,6 +60,5 @@ export function withoutAdditions(args: readonly string[], { stdout, stderr }: Ou
     if (addition?.formerly === 'stderr') stderr = (stdout.match(pattern) ?? []).join('') + stderr
     stdout = stdout.replaceAll(pattern, '')
   }
-  // No release of etcd has this warning.
-  return { stdout, stderr: stderr.replaceAll(/^Warning: put ignores the arguments .*\n/gm, '') }
+  return { stdout, stderr }
 }

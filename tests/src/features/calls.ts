@@ -239,6 +239,11 @@ export const callRows: readonly CallRow[] = [
     request: { TTL },
     check: async ({ ID }) => assert.equal((await admin.call(Lease.LeaseTimeToLive, { ID })).grantedTTL, TTL),
   })),
+  row(etcdts.LeasesService.RevokeEmpty, CHANGE, async (world) => {
+    if (world.parts.features.role !== 'leader') return { request: {}, error: /not leader/ }
+    const ID = await grant(world)
+    return { request: { leases: [{ ID, TTL }] }, check: ({ revoked }) => assert.deepEqual(revoked, [ID]) }
+  }),
   row(Lease.LeaseRevoke, CHANGE, async (world, key) => {
     const ID = await grant(world)
     await world.admin.call(KV.Put, { key, value, lease: ID })

@@ -157,3 +157,15 @@ for (const [name, layout, expected] of CASES)
     ])
     assert.equal(words.join(' '), expected)
   })
+
+void test('a voter that is not ready does not count towards the quorum', () => {
+  const absence = (voters: string): unknown => {
+    const members = membersOf({ voters }).map((member, at) =>
+      at === 1 ? { ...member, phase: 'stranded' } : member,
+    )
+    const finding = findingsIn(members).find((each) => each.kind === 'unreachable')!
+    return [finding.severity, finding.spare, finding.remedies.length]
+  }
+  assert.deepEqual(absence('AAa'), ['critical', undefined, 0])
+  assert.deepEqual(absence('AAaAA'), ['warning', 0, 1])
+})

@@ -15,18 +15,22 @@ export function absentMembers(view: ClusterView, split: Finding | undefined): Fi
   const findings: Finding[] = []
   const cutOff = responding.filter((member) => !working.includes(member))
   if (members.length > 0) {
-    const spare = facts.isListed ? Math.max(0, view.spareVoters([...down, ...cutOff])) : undefined
-    const lost = facts.isListed && !split ? members.filter(({ phase }) => phase === undefined) : []
+    // A member that is not ready may be unable to acknowledge writes, although the leader hears from it.
+    const unready = facts.members.filter(({ phase }) => phase !== undefined)
+    const spare = facts.isListed ? view.spareVoters([...down, ...cutOff, ...unready]) : undefined
+    const lacksQuorum = spare !== undefined && spare < 0
+    const lost =
+      facts.isListed && !split && !lacksQuorum ? members.filter(({ phase }) => phase === undefined) : []
     const safe = safeChanges(view)
     const replaceFirst = lost.filter((member) => !member.isLearner && !safe.includes(member))
     findings.push({
       kind: 'unreachable',
-      severity: 'warning',
+      severity: lacksQuorum ? 'critical' : 'warning',
       members,
       remedies: lost
         .filter((member) => !replaceFirst.includes(member))
         .flatMap(({ id }) => view.remedy('removeLost', ['member', 'remove', id.toString(16)])),
-      spare,
+      spare: lacksQuorum ? undefined : spare,
       ...(replaceFirst.length > 0 && { replaceFirst }),
     })
   }

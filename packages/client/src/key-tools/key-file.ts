@@ -38,6 +38,18 @@ export async function checkFile(source: FileSource, onKeys: (count: number) => v
   let largest: FileEntry | undefined
   let binary: FileEntry | undefined
   let countBefore = 0
+  // Protobuf JSON omits an empty value, so only another entry of the response shows that values were requested.
+  let firstOfResponse: FileEntry | undefined
+  let hasValues = false
+  const checkValues = (): void => {
+    if (firstOfResponse && !hasValues)
+      throw new FileError(
+        firstOfResponse.line,
+        'the keys have no values, as in the output of --keys-only; use etcdctl export',
+      )
+    firstOfResponse = undefined
+    hasValues = false
+  }
   for await (const objects of objectsOf(source())) {
     for (const object of objects) {
       if (header)
@@ -49,6 +61,8 @@ export async function checkFile(source: FileSource, onKeys: (count: number) => v
         if (earlier)
           throw new FileError(line, `the key ${excerpt(key)} is also on line ${earlier}; remove one`)
         count++
+        firstOfResponse ??= entry
+        hasValues ||= object.parent === 'keys' || object.fields.has('value')
         if (!lowest || compareBytes(key, lowest.key) < 0) lowest = entry
         if (!highest || compareBytes(key, highest.key) > 0) highest = entry
         if (!largest || sizeOf(entry) > sizeOf(largest)) largest = entry
@@ -61,12 +75,14 @@ export async function checkFile(source: FileSource, onKeys: (count: number) => v
         // A response with more entries than it counts has been edited: a copied entry with a typed key.
         if (binary && count - countBefore > (integerField(object, 'count') ?? Infinity))
           throw notBase64(binary.line, 'key')
+        checkValues()
         countBefore = count
         binary = undefined
       }
     }
     onKeys(count)
   }
+  checkValues()
   if (count === 0 && !header) throw new FileError(1, `the file has no keys; expected ${EXAMPLE}`)
   for (const entry of [lowest, highest]) if (entry && header?.prefix) checkPrefix(entry, header.prefix)
   return { clusterId, ...header, source, count, keys, lowest, largest }

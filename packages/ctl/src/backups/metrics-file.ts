@@ -1,4 +1,5 @@
 import { renameSync, writeFileSync } from 'node:fs'
+import { temporaryFile } from '@etcd-ts/platform'
 
 export interface BackupMetrics {
   /** All changes up to this time can be restored. */
@@ -18,8 +19,9 @@ export function writeMetrics(path: string, { restorableMs, snapshotMs }: BackupM
       'All changes up to this time can be restored.',
       restorableMs,
     ) + gauge('etcd_backup_snapshot_timestamp_seconds', 'Time of the newest verified snapshot.', snapshotMs)
-  writeFileSync(`${path}.part`, text)
-  renameSync(`${path}.part`, path)
+  using draft = temporaryFile(path, 0o666)
+  writeFileSync(draft.path, text)
+  renameSync(draft.path, path)
 }
 
 function gauge(name: string, help: string, timeMs: number): string {

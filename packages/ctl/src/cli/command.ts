@@ -20,6 +20,11 @@ export interface Command {
   readonly commands?: readonly CommandEntry[]
   /** Set on a root command to use the help layout of etcdutl instead of that of etcdctl 3.4. */
   readonly hasPlainHelp?: true
+  /**
+   * The parser rejects further arguments, so that none is dropped. Default: 0. `checked`: the command rejects them itself, as
+   * it must where etcdctl has a message of its own.
+   */
+  readonly argumentsMax?: number | 'checked'
   /** etcd 3.7 requires exactly one argument. For a group, that is a subcommand. */
   readonly oneArgument?: true
   readonly noArguments?: true

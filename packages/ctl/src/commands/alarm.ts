@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import { type Command, entriesOf } from '../cli/command.ts'
-import { clientCommand, noArguments } from '../connection/client-command.ts'
+import { clientCommand } from '../connection/client-command.ts'
 import { messageViews, type Views } from '../output/display.ts'
 import { headerFields, idField } from '../output/fields.ts'
 import type { Style } from '../output/style.ts'
@@ -12,7 +12,7 @@ const list = clientCommand({
   name: 'list',
   use: 'list',
   short: 'Lists the active alarms',
-  parse: noArguments('alarm list command accepts no arguments'),
+  parse: () => undefined,
   call: async ({ client, session }) => alarmViews(await client.maintenance.alarms(session), session.style),
 })
 
@@ -20,7 +20,7 @@ const disarm = clientCommand({
   name: 'disarm',
   use: 'disarm',
   short: 'Clears all alarms',
-  parse: noArguments('alarm disarm command accepts no arguments'),
+  parse: () => undefined,
   call: async ({ client, session }) => alarmViews(await client.maintenance.disarmAll(session), session.style),
 })
 

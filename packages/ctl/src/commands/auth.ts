@@ -10,6 +10,7 @@ const ROOT = 'root'
 const enable = clientCommand({
   name: 'enable',
   use: 'enable',
+  argumentsMax: 'checked',
   short: 'Enables authentication',
   notes: [
     'Every request must then be authenticated. The root user must exist. If it lacks the root role, that role is',
@@ -55,6 +56,7 @@ async function setUpRoot({ client: { auth }, session, flags }: Connected): Promi
 const disable = clientCommand({
   name: 'disable',
   use: 'disable',
+  argumentsMax: 'checked',
   short: 'Disables authentication',
   notes: 'Any client that can reach a member then has full access. Users and roles are kept.',
   parse: noArguments('auth disable command does not accept any arguments'),
@@ -67,6 +69,7 @@ const disable = clientCommand({
 const status = clientCommand({
   name: 'status',
   use: 'status',
+  argumentsMax: 'checked',
   short: 'Shows whether authentication is enabled',
   notes: 'The auth revision increases with every change to users or roles. Requires etcd 3.5 or later.',
   parse: noArguments('auth status command does not accept any arguments'),

@@ -4,6 +4,7 @@ import { clientCommand, onlyArgument } from '../connection/client-command.ts'
 export const compaction = clientCommand({
   name: 'compaction',
   use: 'compaction [options] <revision>',
+  argumentsMax: 'checked',
   short: 'Compacts the key history, discarding everything before a revision',
   flags: [
     { name: 'physical', type: 'bool', usage: 'wait until the history has been removed from the database' },

@@ -16,6 +16,7 @@ const RANGE_DELAY_MS = 2000
 export const del = clientCommand({
   name: 'del',
   use: 'del [options] <key> [range_end]',
+  argumentsMax: 'checked',
   short: 'Deletes a key or a range of keys',
   flags: [
     { name: 'prefix', type: 'bool', usage: 'all keys that start with <key>' },
@@ -25,7 +26,7 @@ export const del = clientCommand({
       name: 'range',
       type: 'bool',
       newer: true,
-      usage: 'with --output-version: delete a range without a warning and a delay',
+      usage: 'delete a range without the warning and the delay of a terminal or --output-version',
     },
   ],
   parse: ({ flags, args }) => deleteRequest(flags, args),
@@ -49,12 +50,12 @@ export function deleteRequest(flags: FlagSet, args: readonly string[]): etcdserv
   return { ...keyRange(flags, key, end), prevKv: flags.bool('prev-kv') }
 }
 
-/** Leaves time to interrupt a range deletion, in the style that does so. */
+/** Leaves time to interrupt a range deletion, on a terminal and in the style that does so. */
 export async function warnOfRange(
   { flags, args: [key = '', end], io }: Pick<Invocation, 'flags' | 'args' | 'io'>,
   style: Style,
 ): Promise<void> {
-  if (!style.warnsOfRangeDelete || end === undefined || flags.bool('range')) return
+  if (!(style.warnsOfRangeDelete || io.errIsTerminal) || end === undefined || flags.bool('range')) return
   io.err(
     `Warning: Keys between ${quote(key)} and ${quote(end)} will be deleted. Please interrupt the command ` +
       'within next 2 seconds to cancel. You can provide `--range` flag to avoid the delay.\n',

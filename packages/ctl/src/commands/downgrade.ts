@@ -10,6 +10,7 @@ const { DowngradeAction, DowngradeResponse } = etcdserverpb
 const validate: Command = {
   name: 'validate',
   use: 'validate <TARGET_VERSION>',
+  argumentsMax: 'checked',
   short: 'Checks whether the cluster can be downgraded to a version (such as 3.6)',
   run: (invocation) => requestDowngrade(invocation, 'VALIDATE', targetVersionOf(invocation.args)),
 }
@@ -17,6 +18,7 @@ const validate: Command = {
 const enable: Command = {
   name: 'enable',
   use: 'enable <TARGET_VERSION>',
+  argumentsMax: 'checked',
   short: 'Starts a downgrade to a version (such as 3.6), so that members of that version can join',
   run: (invocation) => requestDowngrade(invocation, 'ENABLE', targetVersionOf(invocation.args)),
 }

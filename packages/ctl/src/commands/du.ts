@@ -17,6 +17,7 @@ const UNUSED_SUFFIX = new Uint8Array(16).fill(0xff)
 export const du: Command = {
   name: 'du',
   use: 'du [options] [prefix]',
+  argumentsMax: 1,
   short: 'Shows which prefixes and keys use the most space',
   notes:
     'LIVE is the size of the current values. HISTORY is the size of older values and deleted keys, which a compaction\n' +
@@ -37,7 +38,6 @@ export const du: Command = {
 
 async function run(invocation: Invocation): Promise<void> {
   const { args, flags, io } = invocation
-  if (args.length > 1) throw badArguments('du command takes at most one argument as prefix')
   const request = {
     prefix: bytesOf(args[0] ?? ''),
     depth: countOf(flags, 'depth'),

@@ -12,6 +12,7 @@ import { rangeViews } from './lock.ts'
 export const elect: Command = {
   name: 'elect',
   use: 'elect <election-name> [proposal]',
+  argumentsMax: 'checked',
   short: 'Campaigns in a leader election, or observes one',
   notes: [
     'With a proposal, campaigns until elected, prints the leader key and the proposal, and resigns on SIGINT or',

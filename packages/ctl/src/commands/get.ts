@@ -34,6 +34,7 @@ const ORDERS: Readonly<Record<string, etcdserverpb.SortOrder>> = {
 export const get: Command = {
   name: 'get',
   use: 'get [options] <key> [range_end]',
+  argumentsMax: 2,
   short: 'Reads a key or a range of keys',
   flags: [
     {

@@ -4,6 +4,7 @@ import type { Command } from '../cli/command.ts'
 export const help: Command = {
   name: 'help',
   use: 'help [command]',
+  argumentsMax: Infinity,
   short: 'Shows help about a command',
   long: '`help COMMAND` is the same as `COMMAND --help`.',
   async run({ args, root, io }) {

@@ -13,6 +13,7 @@ import { checkRangeFlags, keyRange } from './get.ts'
 export const history: Command = {
   name: 'history',
   use: 'history [options] <key> [range_end]',
+  argumentsMax: 'checked',
   short: 'Shows the change history of a key or a range of keys',
   notes:
     'Prints each change with its revision, including the changes of deleted keys. For compacted revisions, only the\n' +

@@ -8,6 +8,7 @@ import { checkFormat } from '../output/display.ts'
 import { hexLease } from '../output/lease-id.ts'
 import { badArguments, ExitCode, ExitError } from '../process/exit.ts'
 import { Progress } from './check/progress.ts'
+import { isGoneOrInUse, type Revoker, revokerOf } from './lease-revoker.ts'
 
 const CONCURRENCY = 200
 const PREVIEWED_MAX = 10
@@ -17,31 +18,38 @@ export const prune: Command = {
   use: 'prune [options]',
   short: 'Revokes idle leases that have no keys',
   notes: [
-    'Without --apply, does a dry run; -w json lists all leases. Each lease is checked just before it is revoked, but a key',
-    'that is attached between the two requests is deleted with it. Clients renew a lease every third of its TTL, so an',
-    '--idle above that spares the leases in use. A leader change counts as a renewal.',
+    'Without --apply, does a dry run; -w json lists all leases. The leader checks each lease as it revokes it, so no key is',
+    'deleted. A leader of etcd cannot, and needs --force. Clients renew a lease every third of its TTL, so an --idle below',
+    'that also revokes leases that are in use. A leader change counts as a renewal.',
   ].join('\n'),
   flags: [
     {
       name: 'idle',
       type: 'duration',
       default: '30s',
-      usage: 'only leases that were not granted or renewed for this long',
+      usage:
+        'only leases that were not granted or renewed for this long; if not set, also for half of their TTL',
     },
     { name: 'apply', type: 'bool', usage: 'revoke the leases instead of listing them' },
+    {
+      name: 'force',
+      type: 'bool',
+      usage: 'also revoke if the leader cannot check, which deletes a key that is attached at that moment',
+    },
   ],
   run,
 }
 
 interface EmptyLease {
-  readonly id: string
+  readonly ID: bigint
+  /** The remaining TTL. */
+  readonly TTL: bigint
   readonly ttlSeconds: number
   readonly idleSeconds: number
 }
 
 async function run(invocation: Invocation): Promise<void> {
-  const { args, flags, io } = invocation
-  if (args.length > 0) throw badArguments('lease prune command takes no arguments')
+  const { flags, io } = invocation
   const idleMs = milliseconds(flags.integer('idle'))
   if (idleMs < 0) throw badArguments('--idle must not be negative')
   const applied = flags.bool('apply')
@@ -50,7 +58,7 @@ async function run(invocation: Invocation): Promise<void> {
   let skipped = 0
   const view = checkFormat(session.format, {
     simple: () => (applied ? `${counted(pruned.length, 'lease')} revoked\n` : preview(pruned)),
-    json: () => `${JSON.stringify({ applied, leases: pruned, skipped })}\n`,
+    json: () => `${JSON.stringify({ applied, leases: pruned.map(leaseJson), skipped })}\n`,
   })
   // A warning would report each lease that has expired meanwhile.
   const client = await session.connect(undefined, { warns: false })
@@ -61,31 +69,40 @@ async function run(invocation: Invocation): Promise<void> {
       `${error.message}: some leases have keys that this user may not read; use the root role`,
     )
   })
-  const visit = async (ID: bigint): Promise<void> => {
-    const lease = await emptyLease(client, ID, session.timeoutMs)
-    if (lease === undefined) return
-    if (lease.idleSeconds * 1000 < idleMs) return void skipped++
-    if (applied) await client.lease.revoke({ ID }, session)
-    pruned.push(lease)
+  // A client renews at a third of the TTL, so only a lease past half of it is known to be abandoned.
+  const mayBeLive = ({ idleSeconds, ttlSeconds }: EmptyLease): boolean => idleSeconds < ttlSeconds / 2
+  const isIdle = (lease: EmptyLease): boolean =>
+    lease.idleSeconds * 1000 >= idleMs && (flags.changed('idle') || !mayBeLive(lease))
+  let revoke: Revoker | undefined
+  const visit = async (batch: typeof leases): Promise<void> => {
+    const empty = (
+      await Promise.all(batch.map(({ ID }) => emptyLease(client, ID, session.timeoutMs)))
+    ).filter((lease) => lease !== undefined)
+    const idle = empty.filter(isIdle)
+    if (applied && idle.length > 0 && revoke === undefined) {
+      revoke = await revokerOf(session, client, { isForced: flags.bool('force') })
+      // That may have taken seconds, and a plain revocation relies on a recent check.
+      return visit(batch)
+    }
+    const revoked = idle.length > 0 ? await revoke?.(idle.map(({ ID, TTL }) => ({ ID, TTL }))) : undefined
+    pruned.push(...idle.filter(({ ID }) => revoked?.includes(ID) ?? true))
+    skipped += empty.length - idle.length
   }
   const progress =
     io.errIsTerminal && leases.length > CONCURRENCY ? new Progress(io, leases.length, 'err') : undefined
   for (let at = 0; at < leases.length; at += CONCURRENCY) {
     progress?.show(at)
-    const results = await Promise.allSettled(leases.slice(at, at + CONCURRENCY).map(({ ID }) => visit(ID)))
-    for (const result of results) {
-      if (result.status === 'fulfilled' || isGoneOrInUse(result.reason)) continue
+    await visit(leases.slice(at, at + CONCURRENCY)).catch((cause: unknown) => {
       progress?.erase()
-      const done = applied
-        ? ` (after revoking ${counted(pruned.length, 'lease')}; run it again to continue)`
+      const done = revoke
+        ? ` (after revoking at least ${counted(pruned.length, 'lease')}; run it again to continue)`
         : ''
-      throw new ExitError(ExitCode.Error, callErrorText(result.reason) + done, { cause: result.reason })
-    }
+      throw new ExitError(ExitCode.Error, callErrorText(cause) + done, { cause })
+    })
   }
   progress?.erase()
   io.out(view())
-  // A client renews at a third of the TTL, so only a lease past half of it is known to be abandoned.
-  const early = pruned.filter(({ idleSeconds, ttlSeconds }) => idleSeconds < ttlSeconds / 2)
+  const early = pruned.filter(mayBeLive)
   if (!applied && early.length > 0) {
     const ttlMax = early.reduce((max, { ttlSeconds }) => Math.max(max, ttlSeconds), 0)
     io.err(
@@ -94,27 +111,30 @@ async function run(invocation: Invocation): Promise<void> {
   }
   if (skipped > 0)
     io.err(
-      `${counted(skipped, 'lease')} without keys skipped: granted or renewed in the last ${idleMs / 1000}s (see --idle)\n`,
+      `${counted(skipped, 'lease')} without keys skipped: granted or renewed in the last ${idleMs / 1000}s${flags.changed('idle') ? '' : ' or half of their TTL'} (see --idle)\n`,
     )
 }
 
 /** Undefined if the lease has keys or has expired. */
 async function emptyLease(client: Client, ID: bigint, timeoutMs: number): Promise<EmptyLease | undefined> {
-  const { TTL, grantedTTL, keys } = await client.lease.timeToLive({ ID, keys: true }, { timeoutMs })
-  if (TTL < 0n || keys.length > 0) return undefined
+  const response = await client.lease
+    .timeToLive({ ID, keys: true }, { timeoutMs })
+    .catch((error: unknown) => {
+      if (!isGoneOrInUse(error)) throw error
+    })
+  if (!response || response.TTL < 0n || response.keys.length > 0) return undefined
+  const { TTL, grantedTTL } = response
   // The remaining TTL is rounded down, and a new leader extends it.
   return {
-    id: hexLease(ID),
+    ID,
+    TTL,
     ttlSeconds: Number(grantedTTL),
     idleSeconds: Math.max(0, Number(grantedTTL - TTL) - 1),
   }
 }
 
-/** Permission is denied for a lease with keys that the user may not read. */
-function isGoneOrInUse(error: unknown): boolean {
-  return (
-    error instanceof ApiError && (error.reason === 'leaseNotFound' || error.reason === 'permissionDenied')
-  )
+function leaseJson({ ID, ttlSeconds, idleSeconds }: EmptyLease): object {
+  return { id: hexLease(ID), ttlSeconds, idleSeconds }
 }
 
 function preview(leases: readonly EmptyLease[]): string {
@@ -123,8 +143,8 @@ function preview(leases: readonly EmptyLease[]): string {
     ...leases
       .slice(0, PREVIEWED_MAX)
       .map(
-        ({ id, ttlSeconds, idleSeconds }) =>
-          `lease ${id} granted with TTL(${ttlSeconds}s), idle(${idleSeconds}s)`,
+        ({ ID, ttlSeconds, idleSeconds }) =>
+          `lease ${hexLease(ID)} granted with TTL(${ttlSeconds}s), idle(${idleSeconds}s)`,
       ),
     ...(leases.length > PREVIEWED_MAX ? [`and ${leases.length - PREVIEWED_MAX} more`] : []),
     `${counted(leases.length, 'lease')} without keys would be revoked; add --apply to revoke them\n`,

@@ -20,6 +20,7 @@ const NONE = -1n
 const grant = clientCommand({
   name: 'grant',
   use: 'grant <ttl>',
+  argumentsMax: 'checked',
   short: 'Grants a lease with a TTL of <ttl> seconds',
   parse: ({ args }) => secondsOf(onlyArgument(args, 'lease grant command needs TTL argument')),
   async call({ client, session }, seconds) {
@@ -47,6 +48,7 @@ function secondsOf(text: string): bigint {
 const revoke = clientCommand({
   name: 'revoke',
   use: 'revoke <leaseID>',
+  argumentsMax: 'checked',
   short: 'Revokes a lease and deletes its keys',
   parse: ({ args }) => leaseIdOf(args, 'lease revoke command needs 1 argument'),
   async call({ client, session }, leaseId) {
@@ -79,6 +81,7 @@ function failProtobuf({ header }: etcdserverpb.LeaseRevokeResponse): never {
 const timetolive = clientCommand({
   name: 'timetolive',
   use: 'timetolive <leaseID> [options]',
+  argumentsMax: 'checked',
   short: 'Shows the remaining TTL of a lease',
   flags: [{ name: 'keys', type: 'bool', usage: 'also print the keys attached to the lease' }],
   parse: ({ args }) => leaseIdOf(args, 'lease timetolive command needs lease ID as argument'),
@@ -130,6 +133,7 @@ const list = clientCommand({
 const keepAlive = clientCommand({
   name: 'keep-alive',
   use: 'keep-alive [options] <leaseID>',
+  argumentsMax: 'checked',
   short: 'Keeps a lease alive until interrupted',
   flags: [{ name: 'once', type: 'bool', usage: 'renew the lease once, then exit' }],
   async parse({ args, flags, io }) {

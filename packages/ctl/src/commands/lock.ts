@@ -16,6 +16,7 @@ const { RangeResponse } = etcdserverpb
 export const lock: Command = {
   name: 'lock',
   use: 'lock <lockname> [exec-command arg1 arg2 ...]',
+  argumentsMax: Infinity,
   short: 'Acquires and holds a distributed lock',
   notes: [
     'Waits for the lock, prints its key and holds the lock until SIGINT or SIGTERM. If a command is given, holds the',

@@ -9,6 +9,7 @@ const COUNT_INTERVAL_MS = 30_000
 export const makeMirror: Command = {
   name: 'make-mirror',
   use: 'make-mirror [options] <destination>',
+  argumentsMax: 'checked',
   short: 'Mirrors keys to another cluster continuously',
   notes: [
     'Copies all keys, or those under --prefix, to the endpoint <destination>, and then replicates every change until',

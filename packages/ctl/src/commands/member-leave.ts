@@ -25,6 +25,7 @@ const DENIED = new Set<ErrorReason | undefined>([
 export const leave: Command = {
   name: 'leave',
   use: 'leave [<memberName>...] [options]',
+  argumentsMax: Infinity,
   short: 'Removes members by name, one at a time, after transferring leadership',
   long: [
     'Changes nothing unless a majority of the voters that stay is healthy at their advertised client URLs. A name that',

@@ -27,6 +27,7 @@ const PROMOTE_EVERY_MS = 1000
 const add = clientCommand({
   name: 'add',
   use: 'add <memberName> [options]',
+  argumentsMax: 'checked',
   short: 'Adds a member to the cluster and prints the settings for starting it',
   flags: [
     peerUrlsFlag('peer URLs of the new member'),
@@ -76,6 +77,7 @@ function initialCluster(
 const remove = clientCommand({
   name: 'remove',
   use: 'remove <memberID>',
+  argumentsMax: 'checked',
   short: 'Removes a member, which can never rejoin under the same ID',
   parse: ({ args }) => memberIdOf(args),
   async call({ client, session }, memberId) {
@@ -87,6 +89,7 @@ const remove = clientCommand({
 const update = clientCommand({
   name: 'update',
   use: 'update <memberID> [options]',
+  argumentsMax: 'checked',
   short: 'Changes the peer URLs of a member',
   flags: [peerUrlsFlag('new peer URLs of the member')],
   parse: ({ args, flags }) => ({ memberId: memberIdOf(args), peerURLs: peerUrlsOf(flags) }),
@@ -152,6 +155,7 @@ function memberFields(response: etcdserverpb.MemberListResponse, style: Style): 
 const promote: Command = {
   name: 'promote',
   use: 'promote <memberID>',
+  argumentsMax: 'checked',
   short: 'Promotes a learner to a voting member',
   long: 'A learner can be promoted once it has caught up with the leader.',
   flags: [

@@ -12,6 +12,7 @@ const { MoveLeaderResponse } = etcdserverpb
 export const moveLeader: Command = {
   name: 'move-leader',
   use: 'move-leader <transferee-member-id>',
+  argumentsMax: 'checked',
   short: 'Makes the given member the leader',
   run,
 }

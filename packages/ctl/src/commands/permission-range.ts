@@ -23,6 +23,7 @@ export function permissionRange(flags: FlagSet, key: string, end: string | undef
   const isFromKey = flags.bool('from-key')
   if (isPrefix && isFromKey && (key === '' || end === undefined))
     throw badArguments('--from-key and --prefix flags are mutually exclusive')
+  if (key === '' && end) throw badArguments('unexpected endkey argument with an empty key')
   // The empty key cannot exist, so the range starts at the smallest valid key.
   if (key === '') return { key: ZERO, rangeEnd: isPrefix || isFromKey ? ZERO : new Uint8Array() }
   if (end !== undefined && (isPrefix || isFromKey))

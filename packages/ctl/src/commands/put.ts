@@ -13,6 +13,7 @@ const { PutResponse } = etcdserverpb
 export const put = clientCommand({
   name: 'put',
   use: 'put [options] <key> <value> (<value> can also be given from stdin)',
+  argumentsMax: 2,
   short: 'Writes a key',
   long: [
     'Writes <value> to <key>. If <value> is missing, all of standard input becomes the value, including a newline',
@@ -31,7 +32,7 @@ export const put = clientCommand({
     { name: 'ignore-value', type: 'bool', usage: 'keep the current value of the key' },
     { name: 'ignore-lease', type: 'bool', usage: 'keep the current lease of the key' },
   ],
-  parse: ({ flags, args, io }) => putRequest({ flags, args, io }, () => io.readAll()),
+  parse: ({ flags, args, io }) => putRequest({ flags, args }, () => io.readAll()),
   async call({ client, session }, request) {
     const response = await client.kv.put(request, session)
     return {
@@ -44,7 +45,7 @@ export const put = clientCommand({
 
 /** Builds the request from the flags and arguments of `put`. @throws ExitError */
 export async function putRequest(
-  { flags, args, io }: Pick<Invocation, 'flags' | 'args' | 'io'>,
+  { flags, args }: Pick<Invocation, 'flags' | 'args'>,
   readInput: () => Promise<Uint8Array>,
 ): Promise<etcdserverpb.PutRequestInit> {
   const [key, value] = args
@@ -54,11 +55,6 @@ export async function putRequest(
   if (ignoreValue && value !== undefined) {
     throw badArguments("put command needs only 1 argument when 'ignore-value' is set")
   }
-  // etcd ignores them silently. They are not shown, because they may be part of a secret.
-  if (args.length > 2)
-    await io.tryErr?.(
-      'Warning: put ignores the arguments after the value. Quote a value that contains spaces.\n',
-    )
   let bytes: Uint8Array = Buffer.alloc(0)
   if (value !== undefined) {
     bytes = bytesOf(value)

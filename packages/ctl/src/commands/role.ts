@@ -16,6 +16,7 @@ const EVERYTHING = authpb.Permission.create({ permType: PermissionType.READWRITE
 const add = clientCommand({
   name: 'add',
   use: 'add <role name>',
+  argumentsMax: 'checked',
   short: 'Creates a role',
   parse: oneArgument('role add command requires role name as its argument'),
   async call({ client, session }, name) {
@@ -27,6 +28,7 @@ const add = clientCommand({
 const deleteRole = clientCommand({
   name: 'delete',
   use: 'delete <role name>',
+  argumentsMax: 'checked',
   short: 'Deletes a role and revokes it from its users',
   parse: oneArgument('role delete command requires role name as its argument'),
   async call({ client, session }, role) {
@@ -38,6 +40,7 @@ const deleteRole = clientCommand({
 const get = clientCommand({
   name: 'get',
   use: 'get <role name>',
+  argumentsMax: 'checked',
   short: 'Prints the permissions of a role',
   parse: oneArgument('role get command requires role name as its argument'),
   async call({ client, session }, role) {
@@ -75,6 +78,7 @@ function permissionFields({ permType, key, rangeEnd }: authpb.Permission): strin
 const list = clientCommand({
   name: 'list',
   use: 'list',
+  argumentsMax: 'checked',
   short: 'Lists the roles',
   parse: noArguments('role list command requires no arguments'),
   async call({ client, session }) {
@@ -92,6 +96,7 @@ const list = clientCommand({
 const grantPermission = clientCommand({
   name: 'grant-permission',
   use: 'grant-permission [options] <role name> <permission type> <key> [endkey]',
+  argumentsMax: 4,
   short: 'Grants a role permission on a key or a range of keys',
   notes: 'The permission type is read, write or readwrite.',
   flags: rangeFlags,
@@ -120,6 +125,7 @@ const grantPermission = clientCommand({
 const revokePermission = clientCommand({
   name: 'revoke-permission',
   use: 'revoke-permission <role name> <key> [endkey]',
+  argumentsMax: 3,
   short: "Revokes a role's permission on a key or a range of keys",
   notes: 'The key or range must match the granted one exactly.',
   flags: rangeFlags,

@@ -13,6 +13,7 @@ import {
   sharedOutputStream,
   shortLivedChunks,
   systemDisk,
+  temporaryFile,
 } from '@etcd-ts/platform'
 import type { Command, Invocation } from '../cli/command.ts'
 import { callErrorText } from '../connection/call-error.ts'
@@ -31,9 +32,10 @@ const EVERY_MS_MIN = 1000
 export const save: Command = {
   name: 'save',
   use: 'save <filename>',
+  argumentsMax: 'checked',
   short: 'Saves a snapshot of a member to a file, or runs a continuous backup',
   notes:
-    'Downloads to <filename>.part and renames the file once its checksum has been verified. From cluster version 3.6\n' +
+    'Downloads to a temporary file and renames it once its checksum has been verified. From cluster version 3.6\n' +
     'on, also prints the storage version of the snapshot. A FIFO or a device is written directly, as with --stdout.\n\n' +
     'With --every, runs a continuous backup into the directory <filename> until interrupted: periodic snapshots plus\n' +
     'every change in between. `snapshot restore` can then restore any revision or point in time.',
@@ -89,7 +91,6 @@ async function run(invocation: Invocation): Promise<void> {
   if (systemDisk.exists(path) && !statSync(path).isFile())
     return stream(invocation, path, () => openDevice(path))
   const session = await openSession(invocation)
-  const part = `${path}.part`
   const limit = limitOf(invocation, session)
   const signal = AbortSignal.any([interruption(), ...(limit ? [limit] : [])])
   let versionLine = ''
@@ -97,15 +98,15 @@ async function run(invocation: Invocation): Promise<void> {
     versionLine = `Server version ${version}\n`
   }
   try {
-    await writeFileFrom(systemDisk, part, databaseOf(session, io, { signal, onVersion }))
-    await renameDurably(systemDisk, part, path)
+    using draft = temporaryFile(path)
+    await writeFileFrom(systemDisk, draft.path, databaseOf(session, io, { signal, onVersion }))
+    await renameDurably(systemDisk, draft.path, path)
   } catch (error) {
-    if (systemDisk.exists(part)) systemDisk.unlink(part)
     const showsCode =
       session.style.showsSnapshotErrorCode &&
       error instanceof ApiError &&
       error.message.startsWith('etcdserver:')
-    const text = showsCode ? statusText(error.code, error.message) : failureText(error, part, limit)
+    const text = showsCode ? statusText(error.code, error.message) : failureText(error, path, limit)
     throw new ExitError(ExitCode.Interrupted, text, { cause: error })
   }
   io.out(`Snapshot saved at ${path}\n${versionLine}`)
@@ -183,10 +184,10 @@ async function keep(invocation: Invocation, dir: string): Promise<void> {
   }
 }
 
-function failureText(error: unknown, part: string, limit: AbortSignal | undefined): string {
+function failureText(error: unknown, path: string, limit: AbortSignal | undefined): string {
   if (limit?.aborted === true) return callErrorText(new ApiError('contextDeadlineExceeded'))
   const text = error instanceof Error && 'syscall' in error ? fileErrorText(error) : callErrorText(error)
-  return text.startsWith('open ') ? `could not open ${part} (${text})` : text
+  return text.startsWith('open ') ? `could not open ${path} (${text})` : text
 }
 
 /** Also detects an unreachable member, for which the snapshot stream would wait forever. */

@@ -18,6 +18,7 @@ async function loadRestore(): Promise<Command> {
   return {
     name: 'restore',
     use: 'restore <filename> [options]',
+    argumentsMax: 'checked',
     short: 'Restores a snapshot or a continuous backup into a new data directory',
     flags: restoreFlags,
     run: async (invocation) => (await import('../files/snapshot-restore.ts')).restoreFromFile(invocation),
@@ -29,6 +30,7 @@ async function loadStatus(): Promise<Command> {
   return {
     name: 'status',
     use: 'status <filename>',
+    argumentsMax: 'checked',
     short: 'Shows the hash, revision, key count and size of a snapshot file',
     flags: statusFlags,
     async run(invocation) {

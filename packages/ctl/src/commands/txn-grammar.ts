@@ -66,7 +66,7 @@ interface Scanned {
   readonly key: string
   readonly operator: string
   readonly value: string
-  /** Whether all three are present. Any text after them is ignored. */
+  /** Whether all three are present. Only a `#` comment may follow them. */
   readonly complete: boolean
 }
 
@@ -82,7 +82,8 @@ function scan(text: string): Scanned {
   if (!afterKey.startsWith(')')) return { key, operator: '', value: '', complete: false }
   const [, operator = '', afterOperator = ''] = /^[ \t]+([^ \t]+)(.*)$/s.exec(afterKey.slice(1)) ?? []
   const quotedValue = operator === '' ? undefined : readQuoted(afterOperator)
-  return { key, operator, value: quotedValue?.value ?? '', complete: quotedValue !== undefined }
+  const complete = quotedValue !== undefined && /^\s*(#|$)/.test(quotedValue.rest)
+  return { key, operator, value: quotedValue?.value ?? '', complete }
 }
 
 function readQuoted(text: string): { readonly value: string; readonly rest: string } | undefined {
@@ -95,10 +96,13 @@ const WORD = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*|['"]/g
 
 /** Double-quoted words may contain Go escapes; single-quoted words are literal. @throws ExitError */
 export function splitWords(line: string): string[] {
-  return (line.match(WORD) ?? []).map((word) => {
+  return Array.from(line.matchAll(WORD), ({ 0: word, index }) => {
     // etcd ignores an unclosed quote, so that `del '/my key` deletes the range from `/my` to `key`. Reject it
     // instead.
     if (word === "'" || word === '"') throw invalid(`missing closing quote (${word}) in: ${line}`)
+    // Likewise, `del "/a"/b` would delete the range from `/a` to `/b`.
+    if (/[^\t\n\f\r ]/.test(line[index - 1] ?? ' '))
+      throw invalid(`missing space after a closing quote in: ${line}`)
     if (word.startsWith("'")) return word.slice(1, -1)
     if (!word.startsWith('"')) return word
     const quoted = unquotePrefix(word)

@@ -1,6 +1,8 @@
+import { setImmediate } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
 import { find, flagsOf } from '../cli/execute.ts'
 import { type Command, entriesOf, type Invocation } from '../cli/command.ts'
+import { rejectSurplus } from '../cli/surplus.ts'
 import { CommandLines } from './command-lines.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
@@ -19,6 +21,7 @@ const { TxnResponse } = etcdserverpb
 export const txn: Command = {
   name: 'txn',
   use: 'txn [options]',
+  argumentsMax: 'checked',
   short: 'Runs an atomic if/then/else transaction',
   notes: [
     'Reads three sections from standard input, each followed by an empty line: comparisons, the operations to run if',
@@ -57,6 +60,7 @@ async function run(invocation: Invocation): Promise<void> {
   const failure = await readSection(lines, (line) => parseOperation(line, io, session.style), {
     isLast: true,
   })
+  await rejectRest(lines)
   // As in etcdctl, this request has no timeout.
   const response = await client.kv.txn({ compare, success, failure })
   const views = messageViews(TxnResponse, response)
@@ -84,6 +88,17 @@ async function readSection<Item>(
   }
 }
 
+/** Rejects lines that have arrived with the transaction. It does not wait for more, because the input may stay open. */
+async function rejectRest(lines: CommandLines): Promise<void> {
+  for (;;) {
+    const line = await Promise.race([lines.next(), setImmediate(undefined)])
+    if (line === undefined) return
+    if (line.trim() === '') continue
+    const text = 'more input follows the third section of the transaction; each empty line ends a section'
+    throw new ExitError(ExitCode.InvalidInput, text)
+  }
+}
+
 async function parseOperation(line: string, io: Io, style: Style): Promise<etcdserverpb.RequestOpInit> {
   const words = splitWords(line)
   if (words.length < 2) throw new ExitError(ExitCode.InvalidInput, `invalid txn compare request: ${line}`)
@@ -103,6 +118,7 @@ async function parseOperation(line: string, io: Io, style: Style): Promise<etcds
     throw invalid
   }
   if (flags.bool('help')) throw invalid
+  rejectSurplus(found.path, args)
   if (command === get) return { request: { case: 'requestRange', value: rangeRequest(flags, args) } }
   if (command === del) {
     const value = deleteRequest(flags, args)
@@ -110,7 +126,7 @@ async function parseOperation(line: string, io: Io, style: Style): Promise<etcds
     return { request: { case: 'requestDeleteRange', value } }
   }
   // Standard input holds the rest of the transaction, so `put` cannot read its value from there.
-  const value = await putRequest({ flags, args, io }, () => Promise.resolve(new Uint8Array()))
+  const value = await putRequest({ flags, args }, () => Promise.resolve(new Uint8Array()))
   return { request: { case: 'requestPut', value } }
 }
 

@@ -2,12 +2,11 @@
  * The file that holds the values of an undo while the store does not. Its first line identifies the undo, its last
  * is `END`, and each other line is a `SavedChange` as JSON. It gets its name only once it is complete and synced.
  */
-import { createReadStream, rmSync } from 'node:fs'
-import { open, rm, writeFile } from 'node:fs/promises'
+import { createReadStream } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { mvccpb } from '@etcd-ts/api'
 import type { KeyChange } from '@etcd-ts/client'
-import { renameDurably, systemDisk } from '@etcd-ts/platform'
-import { exitSignals } from '@etcd-ts/platform/hangup'
+import { renameDurably, systemDisk, temporaryFile } from '@etcd-ts/platform'
 import { fileErrorText } from '../process/file-error.ts'
 import { Input } from '../process/input.ts'
 
@@ -28,24 +27,16 @@ export async function saveChanges(
   heading: string,
   changes: AsyncIterable<KeyChange>,
 ): Promise<void> {
-  const partial = `${path}.${process.pid}.part`
-  const file = await open(partial, 'wx', 0o600).catch((cause: unknown) => {
-    throw new Error(`${fileErrorText(cause)}; give --make-room a file in a writable directory`, { cause })
-  })
-  // The values may be secrets, and no later run would remove this file.
-  const onSignal = (signal: NodeJS.Signals): void => {
-    rmSync(partial, { force: true })
-    process.kill(process.pid, signal)
-  }
-  for (const signal of exitSignals()) process.once(signal, onSignal)
+  using draft = draftOf(path)
+  await writeFile(draft.path, chunksOf(heading, changes), { flush: true })
+  await renameDurably(systemDisk, draft.path, path)
+}
+
+function draftOf(path: string): ReturnType<typeof temporaryFile> {
   try {
-    await writeFile(file, chunksOf(heading, changes))
-    await file.sync()
-    await renameDurably(systemDisk, partial, path)
-  } finally {
-    for (const signal of exitSignals()) process.off(signal, onSignal)
-    await file.close()
-    await rm(partial, { force: true })
+    return temporaryFile(path)
+  } catch (cause) {
+    throw new Error(`${fileErrorText(cause)}; give --make-room a file in a writable directory`, { cause })
   }
 }
 

@@ -24,6 +24,7 @@ const NEEDS_REVISION = 'undo command needs --rev, the revision to revert to'
 export const undo: Command = {
   name: 'undo',
   use: 'undo [options] <key> [range_end]',
+  argumentsMax: 'checked',
   short: 'Reverts keys to their values at an earlier revision',
   notes:
     'Without --apply, does a dry run and prints the changes like diff. Keys that are modified concurrently are not\n' +

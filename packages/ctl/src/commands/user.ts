@@ -35,6 +35,7 @@ async function readNewPassword({ flags, io }: Invocation, user: string): Promise
 const add = clientCommand({
   name: 'add',
   use: 'add <user name or user:password> [options]',
+  argumentsMax: 'checked',
   short: 'Creates a user',
   notes: 'Prompts for the password unless it is given as an argument or a flag.',
   flags: [
@@ -64,8 +65,10 @@ async function newUser(
   const { args, flags } = invocation
   const argument = onlyArgument(args, 'user add command requires user name as its argument')
   const options = { noPassword: flags.bool('no-password') }
-  if (options.noPassword) return { name: argument, options }
   const given = flags.text('new-user-password')
+  if (options.noPassword && given !== '')
+    throw badArguments('--no-password and --new-user-password are mutually exclusive')
+  if (options.noPassword) return { name: argument, options }
   if (given !== '') return { name: argument, password: given, options }
   const colon = argument.indexOf(':')
   if (colon === 0) throw badArguments('empty user name is not allowed')
@@ -76,6 +79,7 @@ async function newUser(
 const can = clientCommand({
   name: 'can',
   use: 'can [options] <user name> <read or write> <key> [endkey]',
+  argumentsMax: 'checked',
   short: 'Checks whether a user has permission to read or write keys',
   notes: 'Prints "yes" and the roles that grant the permission, or prints "no" and exits with code 1.',
   flags: rangeFlags,
@@ -120,6 +124,7 @@ async function rolesAllowing(
 const deleteUser = clientCommand({
   name: 'delete',
   use: 'delete <user name>',
+  argumentsMax: 'checked',
   short: 'Deletes a user',
   parse: oneArgument('user delete command requires user name as its argument'),
   async call({ client, session }, name) {
@@ -131,6 +136,7 @@ const deleteUser = clientCommand({
 const get = clientCommand({
   name: 'get',
   use: 'get <user name> [options]',
+  argumentsMax: 'checked',
   short: 'Prints the roles of a user',
   flags: [{ name: 'detail', type: 'bool', usage: 'also print the permissions of the roles' }],
   parse: oneArgument('user get command requires user name as its argument'),
@@ -158,6 +164,7 @@ const get = clientCommand({
 const list = clientCommand({
   name: 'list',
   use: 'list',
+  argumentsMax: 'checked',
   short: 'Lists the users',
   parse: noArguments('user list command requires no arguments'),
   async call({ client, session }) {
@@ -172,6 +179,7 @@ const list = clientCommand({
 const passwd = clientCommand({
   name: 'passwd',
   use: 'passwd <user name> [options]',
+  argumentsMax: 'checked',
   short: "Changes a user's password",
   flags: [interactiveFlag],
   async parse(invocation) {
@@ -193,6 +201,7 @@ function userAndRole(args: readonly string[], message: string): { user: string; 
 const grantRole = clientCommand({
   name: 'grant-role',
   use: 'grant-role <user name> <role name>',
+  argumentsMax: 'checked',
   short: 'Gives a user the permissions of a role',
   parse: ({ args }) =>
     userAndRole(args, 'user grant command requires user name and role name as its argument'),
@@ -206,6 +215,7 @@ const grantRole = clientCommand({
 const revokeRole = clientCommand({
   name: 'revoke-role',
   use: 'revoke-role <user name> <role name>',
+  argumentsMax: 'checked',
   short: "Takes one of a user's roles away",
   parse: ({ args }) => userAndRole(args, 'user revoke-role requires user name and role name as its argument'),
   async call({ client, session }, { user: name, role }) {

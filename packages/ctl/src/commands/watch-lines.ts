@@ -44,14 +44,15 @@ export function watchWords(
     throw badArguments('bad number of arguments (found conflicting environment key)')
   }
   if (inherited.length === 0 && args.length === 0) throw badArguments('bad number of arguments')
-  return { range: [...inherited, ...own], program }
+  const range = [...inherited, ...own]
+  if (range.length > 2) throw badArguments('bad number of arguments (put -- before a command to execute)')
+  return { range, program }
 }
 
 export function watchRequest(flags: FlagSet, range: readonly string[]): WatchRequest {
   const [key, end] = range
   if (key === undefined) throw badArguments('bad number of arguments')
-  // If there is a third word, the second one is ignored, like in etcdctl.
-  const hasEnd = end !== undefined && range.length === 2
+  const hasEnd = end !== undefined
   const prefix = flags.bool('prefix')
   if (hasEnd && prefix) throw badArguments('`range_end` and `--prefix` are mutually exclusive')
   const bytes = bytesOf(key)

@@ -32,6 +32,7 @@ const HELP_FLAG_ERROR = /^unknown (flag: --help$|shorthand flag: 'h')/
 export const watch: Command = {
   name: 'watch',
   use: 'watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]',
+  argumentsMax: 'checked',
   short: 'Watches a key or a range of keys and prints the events',
   notes: [
     'Runs until interrupted. A command after -- is executed once per event, with the event in the environment',
@@ -41,7 +42,7 @@ export const watch: Command = {
     '',
     'ETCDCTL_WATCH_KEY and ETCDCTL_WATCH_RANGE_END can replace the arguments.',
     '',
-    'With -i, each line of standard input is a command with its own flags:',
+    'With -i, each line of standard input is a command, whose flags override those of the command line:',
     '',
     '\twatch [options] <key or prefix> [range_end] [-- exec-command arg1 ...]',
     '\tprogress\t(prints the revision up to which all events have been received)',
@@ -65,11 +66,13 @@ async function run(invocation: Invocation): Promise<void> {
   const { args, flags, io } = invocation
   const inherited = rangeOfEnvironment(io.env)
   const interactive = flags.bool('interactive')
+  if (interactive && args.length > 0)
+    throw badArguments('watch -i accepts no arguments; it reads them from standard input')
   const words = interactive ? undefined : watchWords(flags, args, inherited, { interactive })
   const session = await openSession(invocation, { known: [WATCH_KEY, WATCH_RANGE_END] })
   const client = await session.connect()
   if (words === undefined) {
-    await watchLines(client, session, io, inherited)
+    await watchLines(client, session, invocation, inherited)
   } else {
     const watcher = client.watch(watchRequest(flags, words.range), WATCH_OPTIONS)
     const cause = await follow(watcher, words, session, io)
@@ -81,9 +84,10 @@ async function run(invocation: Invocation): Promise<void> {
 async function watchLines(
   client: Client,
   session: Session,
-  io: Io,
+  invocation: Invocation,
   inherited: readonly string[],
 ): Promise<void> {
+  const { io } = invocation
   const watchers: Watcher[] = []
   let fail: (error: unknown) => void = () => undefined
   const failed = new Promise<never>((_, reject) => {
@@ -92,7 +96,7 @@ async function watchLines(
   const reading = (async () => {
     const lines = new CommandLines(io)
     for (let line = await lines.next(); line !== undefined; line = await lines.next()) {
-      const typed = readLine(line, inherited, io)
+      const typed = readLine(line, inherited, invocation)
       if (typed === 'progress') client.requestProgress(WATCH_OPTIONS)
       if (typeof typed !== 'object') continue
       const watcher = client.watch(typed.request, WATCH_OPTIONS)
@@ -115,7 +119,11 @@ interface TypedWatch {
 }
 
 /** Prints an error and returns undefined if the command is invalid. @throws ExitError for bad flags */
-function readLine(line: string, inherited: readonly string[], io: Io): TypedWatch | 'progress' | undefined {
+function readLine(
+  line: string,
+  inherited: readonly string[],
+  { flags: defaults, io }: Invocation,
+): TypedWatch | 'progress' | undefined {
   const invalid = (text: string): undefined => io.err(`Invalid command ${text}\n`) as undefined
   const [command, ...rest] = splitWords(line)
   if (command === undefined) {
@@ -128,7 +136,7 @@ function readLine(line: string, inherited: readonly string[], io: Io): TypedWatc
     return invalid(`${line} (command type or key is not provided)`)
   }
   const flags = new FlagSet()
-  flags.add(watch.flags ?? [])
+  flags.add((watch.flags ?? []).map((spec) => ({ ...spec, default: defaults.shown(spec) })))
   const words = watchWords(flags, parseLine(flags, rest), inherited, { interactive: true })
   try {
     return { words, request: watchRequest(flags, words.range) }

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -10,7 +10,7 @@ import {
   inspectDatabase,
 } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform/error-texts'
-import { exitSignals } from '@etcd-ts/platform/hangup'
+import { temporaryDirectory } from '@etcd-ts/platform'
 import { printBackupStatus } from '../backups/backup-directory.ts'
 import type { Invocation } from '../cli/command.ts'
 import { logLine } from '../connection/environment.ts'
@@ -48,26 +48,10 @@ async function withCopy(
   content: AsyncIterable<Uint8Array>,
   use: (path: string) => Promise<void>,
 ): Promise<void> {
-  const signals = exitSignals()
-  const remove = (): void => {
-    rmSync(directory, { recursive: true, force: true })
-    process.off('exit', remove)
-    for (const name of signals) process.off(name, onSignal)
-  }
-  const onSignal = (name: NodeJS.Signals): void => {
-    remove()
-    process.kill(process.pid, name)
-  }
-  for (const name of signals) process.on(name, onSignal)
-  const directory = mkdtempSync(join(tmpdir(), 'etcd-snapshot-'))
-  process.on('exit', remove)
-  try {
-    const path = join(directory, 'snapshot')
-    await writeFile(path, content)
-    await use(path)
-  } finally {
-    remove()
-  }
+  using directory = temporaryDirectory(join(tmpdir(), 'etcd-snapshot'))
+  const path = join(directory.path, 'snapshot')
+  await writeFile(path, content)
+  await use(path)
 }
 
 async function printFileStatus(path: string, { flags, io }: Invocation): Promise<void> {

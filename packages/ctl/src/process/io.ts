@@ -12,13 +12,12 @@ export interface Io extends StandardOutput {
   readonly errIsTerminal: boolean
   /** Redacts the passwords of URLs. Drops the text if the write fails. */
   err(text: string): void
-  /** Like `err`, for a warning that etcd does not print. A reader that is stuck or has left does not affect the command. */
-  tryErr?(text: string): Promise<void>
   /** Resolves when all output has been written. */
   flush(): Promise<void>
   /**
    * For a command whose output is only status lines. From now on, lines wait for a slow reader in a bounded queue, and those
-   * that cannot be written are dropped. Once `interrupted` has aborted, `flush` gives the reader only a moment.
+   * that cannot be written are dropped. Once `interrupted` has aborted, `flush` gives the reader only a moment. If standard
+   * output has lost anything, the process does not exit with 0.
    */
   queueOutput?(interrupted?: AbortSignal): Promise<void>
   readAll(): Promise<Uint8Array>

@@ -11,6 +11,8 @@ export class ProcessIo implements Io {
   #stdout: Writer = new Output(1, () => process.stdout)
   #stderr: Writer = new Output(2, () => process.stderr)
   #input: Promise<Input> | undefined
+  #hasOutput = false
+  #hasFailed = false
 
   constructor(program: string) {
     this.program = program
@@ -22,7 +24,18 @@ export class ProcessIo implements Io {
   }
 
   out(chunk: string | Uint8Array): void {
-    this.#stdout.write(chunk)
+    this.#hasOutput = true
+    try {
+      this.#stdout.write(chunk)
+    } catch (error) {
+      this.#hasFailed = true
+      throw error
+    }
+  }
+
+  /** After `flush`: whether any of standard output is missing. The queue may be that of standard error too. */
+  get hasLostOutput(): boolean {
+    return this.#hasFailed || (this.#hasOutput && this.#stdout.hasLost?.() === true)
   }
 
   err(text: string): void {
@@ -33,18 +46,13 @@ export class ProcessIo implements Io {
     }
   }
 
-  async tryErr(text: string): Promise<void> {
-    // A dynamic import of `platform` would put all of that package into the bundles.
-    const { tryErr } = await import('./queued-output.ts')
-    tryErr(withoutUrlPasswords(text))
-  }
-
   async flush(): Promise<void> {
     await this.#stdout.flush()
     await this.#stderr.flush()
   }
 
   async queueOutput(interrupted?: AbortSignal): Promise<void> {
+    // A dynamic import of `platform` would put all of that package into the bundles.
     const { openQueues } = await import('./queued-output.ts')
     ;[this.#stdout, this.#stderr] = openQueues(this, interrupted)
   }

@@ -19,6 +19,8 @@ type WriteSome = (bytes: Buffer) => number
 export interface Writer {
   write(chunk: string | Uint8Array): void
   flush(): Promise<void>
+  /** Whether it has dropped something, or still holds it. Only a queue does. */
+  hasLost?(): boolean
 }
 
 /** Standard output and standard error, for `Io.queueOutput`. */
@@ -28,24 +30,27 @@ export function openQueues(io: Io, interrupted: AbortSignal | undefined): [Write
   const open = (fd: number): Writer => {
     const output = openSharedOutput(fd)
     let writeInTurn: WriteSome | undefined
+    let hasDropped = false
     const write = (bytes: Buffer): number => {
       try {
         return writeInTurn?.(bytes) ?? output.write(bytes)
       } catch (error) {
         if (errorCode(error) === 'EPIPE') exitByBrokenPipe()
+        hasDropped ||= errorCode(error) !== 'EAGAIN'
         throw error
       }
     }
-    const sink = new StreamSink({ ...output, write }, systemClock, (lines) =>
-      io.err(`Warning: ${lines} lines were dropped, their reader is too slow\n`),
-    )
+    const sink = new StreamSink({ ...output, write }, systemClock, (lines) => {
+      hasDropped = true
+      io.err(`Warning: ${lines} lines were dropped, their reader is too slow\n`)
+    })
     const flush = async (): Promise<void> => {
       // Only now, because the command's work may need every thread of the pool.
       writeInTurn ??= waitingInThread(fd, output)
       while (!sink.isDrained && interrupted?.aborted !== true) await systemClock.sleep(POLL_MS)
       for (let left = LAST_POLLS; left > 0 && !sink.isDrained; left--) await systemClock.sleep(POLL_MS)
     }
-    return { write: (chunk) => sink.write(chunk), flush }
+    return { write: (chunk) => sink.write(chunk), flush, hasLost: () => hasDropped || !sink.isDrained }
   }
   const [out, err] = [fstatSync(1, { bigint: true }), fstatSync(2, { bigint: true })]
   const stdout = open(1)
@@ -53,13 +58,6 @@ export function openQueues(io: Io, interrupted: AbortSignal | undefined): [Write
   // descriptors can have its own position.
   const isShared = !out.isFile() && out.ino !== 0n && out.ino === err.ino && out.dev === err.dev
   return [stdout, isShared ? stdout : open(2)]
-}
-
-/** For `Io.tryErr`. */
-export function tryErr(text: string): void {
-  const sink = new StreamSink(2, systemClock, () => undefined)
-  sink.write(text)
-  sink.close()
 }
 
 /**

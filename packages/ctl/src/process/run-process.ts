@@ -1,5 +1,6 @@
 import { textOf } from '@etcd-ts/api'
 import { keepStreamFlags } from '@etcd-ts/platform/standard-streams'
+import { ExitCode } from './exit.ts'
 import type { Io } from './io.ts'
 import { ProcessIo } from './process-io.ts'
 
@@ -13,7 +14,9 @@ export async function runProcess(
   const io = new ProcessIo(program)
   const code = await run(args, io)
   await io.flush()
-  process.exit(code)
+  if (code !== ExitCode.Success || !io.hasLostOutput) process.exit(code)
+  io.err('Error: the output is incomplete: it could not be written, or its reader was too slow\n')
+  process.exit(ExitCode.Error)
 }
 
 /**

@@ -6,8 +6,10 @@ export interface Command {
   readonly name: string
   /** One-line summary for command lists. */
   readonly usage: string
-  /** The arguments in the usage line, such as `<key> <value>`. A single space means none. */
+  /** The arguments in the usage line, such as `<key> <value>`. A single space means none. Further ones are rejected. */
   readonly argsUsage: string
+  /** The command counts its arguments itself, as it must where etcdctl has a message of its own. */
+  readonly checksArguments?: true
   /** Longer text for the command's own help. */
   readonly description?: string
   readonly flags?: readonly FlagSpec[]

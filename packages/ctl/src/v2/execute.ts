@@ -1,8 +1,8 @@
 /** Resolves a v2 command line and runs it. Global flags precede the command; its own may appear among its arguments. */
-import { COMPAT_VERSION } from '@etcd-ts/api'
+import { COMPAT_VERSION, surplusArguments } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Io } from '../process/io.ts'
-import { ExitCode, Failure } from './failure.ts'
+import { ExitCode, Failure, failed } from './failure.ts'
 import { Flags } from './flags.ts'
 import {
   HELP_FLAG,
@@ -59,16 +59,22 @@ async function runWord(path: GroupPath, { args: [word = '', ...args], globals, i
 async function runCommand(path: GroupPath, command: Command, { args, globals, io }: Call): Promise<void> {
   const flags = new Flags([...(command.flags ?? []), HELP_FLAG])
   const help = async (): Promise<string> => (await import('./help.ts')).commandHelp(path, command)
+  const runsProgram = command.argsUsage.endsWith('...]')
   let rest: string[]
   try {
-    rest = flags.parse(flags.toFront(args))
+    rest = flags.parse(flags.toFront(args, { runsProgram }))
     flags.checkAliases()
   } catch (error) {
     io.out(`Incorrect Usage: ${messageOf(error)}\n\n${await help()}`)
     throw new Failure(ExitCode.BadArguments, messageOf(error), { cause: error })
   }
-  if (flags.bool('help')) io.out(await help())
-  else await command.run({ args: rest, flags, globals, io })
+  if (flags.bool('help')) return io.out(await help())
+  const countMax =
+    runsProgram || command.checksArguments ? Infinity : (command.argsUsage.match(/\S+/g)?.length ?? 0)
+  const name = [...path.slice(1), command].map((each) => each.name).join(' ')
+  const surplus = surplusArguments(name, rest, countMax)
+  if (surplus !== undefined) throw failed(ExitCode.BadArguments, surplus)
+  await command.run({ args: rest, flags, globals, io })
 }
 
 /** Returns the help for the command or group `word`. @throws Failure if there is none */

@@ -38,6 +38,10 @@ export class Flags {
     return String(this.#valueOf(name))
   }
 
+  isGiven(name: string): boolean {
+    return this.#seen.has(name)
+  }
+
   /** The values of a repeatable flag, in order. */
   texts(name: string): readonly string[] {
     return this.#valueOf(name) as readonly string[]
@@ -65,23 +69,25 @@ export class Flags {
   }
 
   /**
-   * Moves the flags and their values in front of the positional arguments. A boolean flag also takes the next
-   * argument along, unless that is a flag. `--` ends the flags and is placed directly after them.
+   * Moves the flags and their values in front of the positional arguments. `--` ends the flags and is placed directly after them.
+   *
+   * @param options `runsProgram`: as in etcdctl, a boolean flag takes the next argument along too, which `exec-watch` relies on. In other
+   *   commands, that would reorder the arguments and hide the flags that follow.
    */
-  toFront(args: readonly string[]): string[] {
+  toFront(args: readonly string[], { runsProgram = false } = {}): string[] {
     const front: string[] = []
     const others: string[] = []
     let takesNext = false
     for (const [at, arg] of args.entries()) {
-      const isFlag = this.#isFlag(arg)
-      if (takesNext && !isFlag) {
+      const flag = this.#flagIn(arg)
+      if (takesNext && !flag) {
         takesNext = false
         front.push(arg)
       } else if (arg === '--') {
         return [...front, '--', ...others, ...args.slice(at + 1)]
-      } else if (isFlag) {
+      } else if (flag) {
         front.push(arg)
-        takesNext = !arg.includes('=')
+        takesNext = !arg.includes('=') && (runsProgram || flag.type !== 'bool')
       } else {
         others.push(arg)
       }
@@ -89,9 +95,9 @@ export class Flags {
     return [...front, ...others]
   }
 
-  #isFlag(arg: string): boolean {
+  #flagIn(arg: string): FlagSpec | undefined {
     const name = /^--?([^=]+)/.exec(arg)?.[1]
-    return name !== undefined && this.#specOf(name) !== undefined
+    return name === undefined ? undefined : this.#specOf(name)
   }
 
   #set(spec: FlagSpec, name: string, text: string): void {

@@ -1,9 +1,8 @@
-import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { importBbolt, openDataFile } from '@etcd-ts/backend'
 import { type HashKvResult, hashStoredHistory } from '@etcd-ts/mvcc'
-import { systemClock, systemRandom } from '@etcd-ts/platform'
+import { systemClock, systemRandom, temporaryDirectory } from '@etcd-ts/platform'
 import { formatOf } from './copy-database.ts'
 
 /**
@@ -15,14 +14,10 @@ import { formatOf } from './copy-database.ts'
  */
 export async function hashKvOf(path: string, revision: bigint, compacted?: number): Promise<HashKvResult> {
   if (formatOf(path) === 'etcd-ts') return hashDataFile(path, revision, compacted)
-  const dir = await mkdtemp(join(tmpdir(), 'etcd-ts-'))
-  try {
-    const target = join(dir, 'db')
-    await importBbolt({ source: path, target })
-    return await hashDataFile(target, revision, compacted)
-  } finally {
-    await rm(dir, { recursive: true, force: true })
-  }
+  using directory = temporaryDirectory(join(tmpdir(), 'etcd-hashkv'))
+  const target = join(directory.path, 'db')
+  await importBbolt({ source: path, target })
+  return await hashDataFile(target, revision, compacted)
 }
 
 async function hashDataFile(

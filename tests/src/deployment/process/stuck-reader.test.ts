@@ -107,13 +107,13 @@ const workers: Record<string, Worker> = {
   lock: {
     start: (run) => run.renewing('lock', run.name),
     line: /^run-\d+\/\w+\r?$/,
-    stopped: 0,
+    stopped: 1,
     etcdFails: 'signal',
   },
   elect: {
     start: (run) => run.renewing('elect', run.name, 'proposal'),
     line: /^proposal\r?$/,
-    stopped: 0,
+    stopped: 1,
     etcdFails: 'signal',
   },
   'make-mirror': {
@@ -147,7 +147,7 @@ const workers: Record<string, Worker> = {
       return program
     },
     line: /^Snapshot saved at \S+\.db\r?$/,
-    stopped: 0,
+    stopped: 1,
     etcdFails: 'work',
   },
   'exec-watch': {

@@ -1,4 +1,4 @@
-import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb, etcdts } from '@etcd-ts/api'
 import type { CallOptions, Caller } from '../caller.ts'
 import type { KeepAliveOptions, KeptLease } from './kept-lease.ts'
 import { Renewals } from './renewals.ts'
@@ -52,6 +52,20 @@ export class LeaseClient {
       }
       throw error
     }
+  }
+
+  /**
+   * Revokes those of up to 200 leases that have no keys, and no more than the given remaining TTL. It never deletes a key.
+   *
+   * @throws ApiError `notLeader` unless the endpoint is the leader; RpcError `Unimplemented` from etcd
+   */
+  async revokeEmpty(
+    request: etcdts.RevokeEmptyRequestInit,
+    options?: CallOptions,
+  ): Promise<etcdts.RevokeEmptyResponse> {
+    const response = await this.#caller.call(etcdts.LeasesService.RevokeEmpty, request, 'once', options)
+    for (const id of response.revoked) this.#renewals?.onGone(id)
+    return response
   }
 
   /**

@@ -14,6 +14,7 @@ const WRITE_METHODS: ReadonlySet<string> = new Set(['Put', 'DeleteRange', 'Txn',
 export const audit: Command = {
   name: 'audit',
   use: 'audit [options] <filename> [key] [range_end]',
+  argumentsMax: 'checked',
   short: 'Shows writes and denied requests from an audit log',
   notes:
     'Reads the --audit-file of one member, which records the requests of its own clients, including the rotated files.\n' +

@@ -14,6 +14,7 @@ const CANDIDATES_MAX = 1000
 export const completeKeys: Command = {
   name: '__keys',
   use: '__keys --current=<word> -- [word...]',
+  argumentsMax: Infinity,
   short: 'Completes a key',
   flags: [
     { name: 'current', type: 'string', usage: 'the word to complete, without quotes' },

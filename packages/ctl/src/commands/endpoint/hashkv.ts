@@ -7,7 +7,7 @@ import { fieldLine, headerFields } from '../../output/fields.ts'
 import { messageJson, textJson } from '../../output/json.ts'
 import type { Style } from '../../output/style.ts'
 import { openSession } from '../../connection/session.ts'
-import { memberEndpoints, warnOfOtherMember } from './member-endpoints.ts'
+import { MissedMembers, memberEndpoints, warnOfOtherMember } from './member-endpoints.ts'
 
 export const hashkv: Command = {
   name: 'hashkv',
@@ -31,11 +31,13 @@ async function run(invocation: Invocation): Promise<void> {
   const client = await session.connect()
   const results: Hash[] = []
   const failures: unknown[] = []
+  const missed = new MissedMembers()
   for (const target of endpoints) {
     const { endpoint } = target
     try {
       const response = await client.maintenance.hashKv(endpoint, flags.integer('rev'), session)
       warnOfOtherMember(io, target, response.header)
+      missed.note(target, response.header)
       results.push({ endpoint, response })
     } catch (error) {
       failures.push(error)
@@ -53,6 +55,7 @@ async function run(invocation: Invocation): Promise<void> {
     throw new ExitError(ExitCode.Error, callErrorText(failures.at(-1)), {
       cause: new AggregateError(failures),
     })
+  missed.check()
 }
 
 function row({ endpoint, response }: Hash): string[] {

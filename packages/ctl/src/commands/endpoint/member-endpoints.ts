@@ -36,6 +36,26 @@ export function otherMemberText(
   return `reached member ${hexId(header.memberId)} instead of ${hexId(memberId)}`
 }
 
+/** The members for which a command is meant, but has only reached others, as at a URL that several advertise. */
+export class MissedMembers {
+  readonly #meant = new Set<bigint>()
+  readonly #reached = new Set<bigint>()
+
+  note({ memberId }: MemberEndpoint, header: etcdserverpb.ResponseHeader | undefined): void {
+    if (memberId === undefined) return
+    this.#meant.add(memberId)
+    this.#reached.add(header?.memberId || memberId)
+  }
+
+  /** @throws ExitError if there are any */
+  check(): void {
+    const missed = [...this.#meant.difference(this.#reached)].map((id) => hexId(id))
+    if (missed.length === 0) return
+    const text = `did not reach member ${missed.join(', ')}; pass the URL of each member in --endpoints, without --cluster`
+    throw new ExitError(ExitCode.Error, text)
+  }
+}
+
 export function warnOfOtherMember(
   io: Io,
   target: MemberEndpoint,

@@ -10,6 +10,7 @@ import { CONSISTENCY_FLAG, readTargetOf } from './read-target.ts'
 export const exportCommand: Command = {
   name: 'export',
   use: 'export [options] [prefix]',
+  argumentsMax: 1,
   short: 'Prints the keys under a prefix as a file for import',
   notes:
     'The output is JSON with one key per line, all from one revision. Only binary data is encoded, as base64.',
@@ -23,8 +24,6 @@ export const exportCommand: Command = {
 
 async function run(invocation: Invocation): Promise<void> {
   const { args, flags, io } = invocation
-  if (args.length > 1)
-    throw badArguments('export command takes at most one argument as prefix; use > FILE to save it')
   if (flags.changed('prefix') && !flags.bool('prefix'))
     throw badArguments('export always takes a prefix; use `get -w json` to save a single key')
   const revision = revisionOf(flags)

@@ -39,6 +39,7 @@ const PREFIX_ADVICE =
 export const importCommand: Command = {
   name: 'import',
   use: 'import [options] <filename>',
+  argumentsMax: 'checked',
   short: 'Writes the keys of an exported file',
   notes:
     'Without --apply, prints the plan and changes nothing. Keys that are modified after the plan are not overwritten,\n' +

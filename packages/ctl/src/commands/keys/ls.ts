@@ -18,6 +18,7 @@ const READS_IN_FLIGHT = 32
 export const ls: Command = {
   name: 'ls',
   use: 'ls [options] [prefix]',
+  argumentsMax: 1,
   short: 'Lists one level of keys and sub-prefixes',
   notes:
     'A level ends with a slash: `ls /app/` lists what is directly under /app/, and `ls /app` what starts with /app.\n' +
@@ -38,7 +39,6 @@ export const ls: Command = {
 
 async function run(invocation: Invocation): Promise<void> {
   const { args, flags, io } = invocation
-  if (args.length > 1) throw badArguments('ls command takes at most one argument as prefix')
   if (flags.changed('depth') && !flags.bool('tree')) throw badArguments('--depth needs --tree')
   const depth = flags.bool('tree') ? Number(flags.integer('depth')) || Infinity : 1
   const isLong = flags.bool('long')

@@ -32,8 +32,7 @@ const TIMEOUT_MS = 2000
 const INTERVAL_MS = { min: 100, max: 3_600_000 }
 
 async function run(invocation: Invocation): Promise<void> {
-  const { args, flags, io } = invocation
-  if (args.length > 0) throw badArguments('top command takes no arguments')
+  const { flags, io } = invocation
   const intervalMs = milliseconds(flags.integer('interval'))
   if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max)
     throw badArguments('--interval must be between 100ms and 1h')

@@ -11,6 +11,7 @@ import { fileErrorText } from '../../process/file-error.ts'
 export const hashkv: Command = {
   name: 'hashkv',
   use: 'hashkv <filename>',
+  argumentsMax: 'checked',
   short: 'Shows a hash of the keys and their history in a database or snapshot file',
   flags: [{ name: 'rev', type: 'int64', usage: 'highest revision to include (default: all revisions)' }],
   oneArgument: true,

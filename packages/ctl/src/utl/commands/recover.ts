@@ -18,6 +18,7 @@ import { badArguments } from '../../process/exit.ts'
 export const recover: Command = {
   name: 'recover',
   use: 'recover <data directory>... [options]',
+  argumentsMax: Infinity,
   short: 'Recovers from quorum loss by creating a new cluster from the surviving data directories',
   notes:
     'Inspects the data directories of the stopped members and prints a recovery plan. With --yes, also creates the new\n' +

@@ -18,6 +18,7 @@ export const snapshot: Command = {
 const restore: Command = {
   name: 'restore',
   use: 'restore <filename> --data-dir {output dir} [options]',
+  argumentsMax: 'checked',
   short: 'Restores a snapshot or a continuous backup into a new data directory',
   flags: restoreFlags,
   run: restoreFromFile,
@@ -27,6 +28,7 @@ const restore: Command = {
 const save: Command = {
   name: 'save',
   use: 'save <filename>',
+  argumentsMax: 'checked',
   short: 'Deprecated: use etcdctl snapshot save',
   run: ({ io }) => {
     io.err('Command "save" is deprecated, Use `etcdctl snapshot save` to download snapshot\n')
@@ -37,6 +39,7 @@ const save: Command = {
 const status: Command = {
   name: 'status',
   use: 'status <filename>',
+  argumentsMax: 'checked',
   short: 'Shows the hash, revision, key count and size of a snapshot file',
   flags: statusFlags,
   run: printSnapshotStatus,

@@ -4,6 +4,7 @@ import type { Command } from '../../cli/command.ts'
 export const version: Command = {
   name: 'version',
   use: 'version',
+  argumentsMax: Infinity,
   short: 'Prints the versions of etcdutl and its API',
   run: ({ io }) => {
     io.out(`etcdutl version: ${COMPAT_VERSION}\nAPI version: ${API_VERSION}\n`)

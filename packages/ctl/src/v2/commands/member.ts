@@ -44,6 +44,7 @@ const add: Command = {
   name: 'add',
   usage: 'adds a member to the cluster',
   argsUsage: '<name> <peerURL>',
+  checksArguments: true,
   async run(invocation) {
     const { args, globals, io } = invocation
     const [name, url] = args
@@ -72,6 +73,7 @@ const remove: Command = {
   name: 'remove',
   usage: 'removes the member with the given ID',
   argsUsage: '<memberID>',
+  checksArguments: true,
   async run(invocation) {
     const { globals, io } = invocation
     const id = onlyArgument(invocation, 'Provide a single member ID')
@@ -107,6 +109,7 @@ const update: Command = {
   name: 'update',
   usage: "changes a member's peer URLs",
   argsUsage: '<memberID> <peerURLs>',
+  checksArguments: true,
   async run(invocation) {
     const { args, globals, io } = invocation
     const [id, urls] = args

@@ -58,7 +58,7 @@ export const set: Command = {
     const value = await valueOf(invocation)
     const options = {
       ttl: ttlOf(invocation),
-      prevValue: flags.text('swap-with-value'),
+      prevValue: expectedValue(invocation, 'swap-with-value'),
       prevIndex: flags.integer('swap-with-index'),
     }
     const response = await keysRequest(invocation, (signal) => writeKey(client, key, value, options, signal))
@@ -119,7 +119,7 @@ export const rm: Command = {
     removeKey(invocation, {
       dir: invocation.flags.bool('dir'),
       recursive: invocation.flags.bool('recursive'),
-      prevValue: invocation.flags.text('with-value'),
+      prevValue: expectedValue(invocation, 'with-value'),
       prevIndex: invocation.flags.integer('with-index'),
     }),
 }
@@ -136,6 +136,14 @@ async function valueOf({ args: [, value], io }: Invocation): Promise<string> {
   const found = value ?? textOf(await io.readAll())
   if (value === undefined && found === '') throw failed(ExitCode.BadArguments, 'value required')
   return found
+}
+
+/** @throws Failure for an empty value, which the v2 API cannot compare: the change would be unconditional */
+function expectedValue({ flags }: Invocation, name: string): string {
+  const value = flags.text(name)
+  if (value === '' && flags.isGiven(name))
+    throw failed(ExitCode.BadArguments, `--${name} must not be empty; compare the index instead`)
+  return value
 }
 
 /** `--ttl` in seconds. It overflows as in etcdctl, which converts it to 64-bit nanoseconds. */

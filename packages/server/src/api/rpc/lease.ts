@@ -1,4 +1,4 @@
-import { etcdserverpb } from '@etcd-ts/api'
+import { etcdserverpb, etcdts } from '@etcd-ts/api'
 import type { Method, ResponseBudget, StreamCall, UnaryCall } from '@etcd-ts/grpc'
 import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { Scheduler, Task } from '@etcd-ts/platform'
@@ -6,6 +6,7 @@ import type { Access } from '../../state-machine/auth/access.ts'
 import type { TimeToLive } from '../../state-machine/lease/leader-leases.ts'
 import { checkLeaseLimit } from '../../state-machine/lease/lease-limit.ts'
 import type { LeaseRouter } from '../../state-machine/lease/lease-router.ts'
+import { type RevokeEmptyParts, revokeEmpty } from '../../state-machine/lease/revoke-empty.ts'
 import { LEASE_GRANT_COST } from '../../state-machine/quota/quota.ts'
 import type { SpaceAlarm } from '../../state-machine/quota/space-alarm.ts'
 import type { Proposer } from '../../consensus/raft/proposer.ts'
@@ -20,7 +21,7 @@ export interface LeaseParts extends KeepAliveParts {
   readonly access: Access
   readonly leaseRouter: LeaseRouter
   readonly lessor: Lessor
-  readonly loop: Pick<RaftLoop, 'term' | 'deadlineMs' | 'catchUp'>
+  readonly loop: Pick<RaftLoop, 'term' | 'deadlineMs' | 'catchUp'> & RevokeEmptyParts['loop']
   readonly proposer: Proposer
   readonly requestIds: RequestIds
   readonly responseBudget: ResponseBudget
@@ -132,6 +133,10 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
       const { revision } = await proposer.proposeAndWait({ leaseRevoke }, requesters.of(call))
       return { header: fullHeader(parts, revision) }
     }),
+    unaryAsync(etcdts.LeasesService.RevokeEmpty, async (request, call) => ({
+      revoked: await revokeEmpty(parts, request.leases, requesters.of(call)),
+      header: fullHeader(parts),
+    })),
     [
       service.LeaseTimeToLive.path,
       unary((call, bytes) => {

@@ -58,7 +58,7 @@ const { MaintenanceService: Maintenance, WatchService: Watch } = etcdserverpb
 const { LockService: Lock } = v3lockpb
 const { ElectionService: Election } = v3electionpb
 const { HealthService: Health } = healthpb
-const { DiagnosticsService: Diagnostics, MembershipService: Membership } = etcdts
+const { DiagnosticsService: Diagnostics, LeasesService: Leases, MembershipService: Membership } = etcdts
 
 // prettier-ignore
 const rows: readonly Columns[] = [
@@ -73,6 +73,7 @@ const rows: readonly Columns[] = [
 
   [Lease.LeaseGrant,           'user',      'rejoined',  'writes',  'current',  'counted',   'write'],
   [Lease.LeaseRevoke,          'user',      'rejoined',  'writes',  'current',  'counted',   'write'],
+  [Leases.RevokeEmpty,         'user',      'rejoined',  'writes',  'current',  'counted',   'write'],
   [Lease.LeaseKeepAlive,       'keys',      'onArrival', 'denials', 'voters',   'uncounted', 'spared'],
   [Lease.LeaseTimeToLive,      'user',      'onArrival', 'denials', 'voters',   'counted',   'other'],
   [Lease.LeaseLeases,          'user',      'onArrival', 'denials', 'voters',   'counted',   'other'],

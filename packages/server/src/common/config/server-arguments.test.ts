@@ -483,6 +483,11 @@ for (const { args = [], env, file, error } of [
     args: ['--election-timeout', '50001'],
     error: '--election-timeout[50001ms] is too long, and should be set less than 50000ms',
   },
+  {
+    args: ['--experimental-enable-v2v3=/v2'],
+    error:
+      '--experimental-enable-v2v3 is not supported, so v2 clients would not find their keys; copy them to the v2 store and remove the flag, or set --enable-v2=false',
+  },
   { args: ['--proxy', 'on'], error: '--proxy=on is not supported by this release' },
   { args: ['--auto-compaction-mode', 'weekly'], error: 'unknown auto-compaction-mode "weekly"' },
   { args: ['--logger', 'syslog'], error: 'unknown logger option "syslog"' },

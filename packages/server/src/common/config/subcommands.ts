@@ -1,4 +1,11 @@
-import { parseBool, parseDuration, parseInteger, quote, withoutAddressPasswords } from '@etcd-ts/api'
+import {
+  parseBool,
+  parseDuration,
+  parseInteger,
+  quote,
+  withoutAddressPasswords,
+  surplusArguments,
+} from '@etcd-ts/api'
 import { splitHostPort } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import {
@@ -40,6 +47,11 @@ export function parseSubcommand(command: ProxyCommand, args: readonly string[]):
   if (parsed.kind === 'invalid') {
     return { kind: 'exit', code: 1, stderr: `Error: ${parsed.error}\n${usage}\n` }
   }
+  const [word, ...rest] = parsed.kind === 'parsed' ? parsed.positionals : []
+  const error = start
+    ? surplusArguments(`${command} start`, rest, 0)
+    : word && word !== 'help' && `unknown command ${quote(word)} for "etcd ${command}"`
+  if (error) return { kind: 'exit', code: 1, stderr: `Error: ${error}\n${usage}\n` }
   if (parsed.kind === 'help' || !start) {
     return { kind: 'exit', code: 0, stdout: `${start ? about : group}\n\n${usage}` }
   }
@@ -119,17 +131,26 @@ function isAddress(text: string): boolean {
 }
 
 type Parsed =
-  | { readonly kind: 'parsed'; readonly given: ReadonlyMap<string, string> }
+  | {
+      readonly kind: 'parsed'
+      readonly given: ReadonlyMap<string, string>
+      readonly positionals: readonly string[]
+    }
   | { readonly kind: 'help' }
   | { readonly kind: 'invalid'; readonly error: string }
 
-/** Flags take two dashes, and a value after `=` or in the next argument. Positional arguments are ignored. */
+/** Flags take two dashes, and a value after `=` or in the next argument. */
 function parse(args: readonly string[], flags: Readonly<Record<string, ProxyFlag>>): Parsed {
   const given = new Map<string, string>()
+  const positionals: string[] = []
   for (let at = 0; at < args.length; at++) {
     const argument = args[at] ?? ''
-    if (argument === '--') break
-    if (!argument.startsWith('-') || argument === '-') continue
+    if (argument === '--')
+      return { kind: 'parsed', given, positionals: [...positionals, ...args.slice(at + 1)] }
+    if (!argument.startsWith('-') || argument === '-') {
+      positionals.push(argument)
+      continue
+    }
     if (!argument.startsWith('--')) {
       if (argument[1] === 'h') return { kind: 'help' }
       return { kind: 'invalid', error: `unknown shorthand flag: '${argument[1]}' in ${argument}` }
@@ -152,7 +173,7 @@ function parse(args: readonly string[], flags: Readonly<Record<string, ProxyFlag
     const before = type === 'strings' ? given.get(name) : undefined
     given.set(name, before === undefined ? value : `${before},${value}`)
   }
-  return { kind: 'parsed', given }
+  return { kind: 'parsed', given, positionals }
 }
 
 function syntaxErrorOf(type: ProxyFlagType, text: string): string | undefined {
