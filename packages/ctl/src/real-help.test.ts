@@ -96,7 +96,7 @@ const ctlCheck: Check = async (words, flag) => {
   const why = await toolCheck(etcdctl)(words, flag)
   if (why !== undefined || !VALIDATED_LATER.has(flag[0] ?? '')) return why
   const io = new MemoryIo()
-  await run([...words, 'key', ...flag, '--cert=none'], io)
+  await run([...words, ...(words[0] === 'get' ? ['key'] : []), ...flag, '--cert=none'], io)
   return io.stderr.includes('KeyFile and CertFile must both be present') ? undefined : io.stderr
 }
 

@@ -2,7 +2,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError } from '@etcd-ts/api'
 import { Client } from '@etcd-ts/client'
-import { ClusterProcess, ServerProcess, freeAfter, ourCtlCommand } from '@etcd-ts/testkit'
+import {
+  ClusterProcess,
+  ServerProcess,
+  findEtcd,
+  skipWithout,
+  freeAfter,
+  ourCtlCommand,
+} from '@etcd-ts/testkit'
 import { runTool, runWell } from './run-tool.ts'
 
 const TTL = 3600n
@@ -49,3 +56,19 @@ void test('lease prune finds the leader from any member, and spares a lease that
     assert.equal(await runWell(ctl, 'lease', 'prune', '--apply', '--idle=0s'), '1 lease revoked\n')
   }
 })
+
+const release = findEtcd('3.7')
+
+void test(
+  'lease prune needs --force under a leader of etcd',
+  { skip: skipWithout(release, 'etcd 3.7') ?? false },
+  async (t) => {
+    const { endpoint } = await ServerProcess.start(t, { program: release!.server })
+    const ctl = [...ourCtlCommand(), `--endpoints=${endpoint}`]
+    await runWell(ctl, 'lease', 'grant', String(TTL))
+    const rejected = await runTool(ctl, 'lease', 'prune', '--apply', '--idle=0s')
+    assert.equal(rejected.code, 1)
+    assert.match(rejected.stderr, /add --force/)
+    assert.equal(await runWell(ctl, 'lease', 'prune', '--apply', '--idle=0s', '--force'), '1 lease revoked\n')
+  },
+)

@@ -10,6 +10,8 @@ void test('a tool says that it has reached another member', async (t) => {
   const [first, second] = [cluster.member('m1'), cluster.member('m2')]
   const shared = first.server.clientUrl
   second.server.flags = [`--advertise-client-urls=${shared}`]
+  const alias = shared.replace('127.0.0.1', 'localhost')
+  first.server.flags = [`--advertise-client-urls=${shared},${alias}`]
   await cluster.start()
   const ctl = [...ourCtlCommand(), `--endpoints=${shared}`]
   const v3 = [...ctl, '--dial-timeout=60s', '--command-timeout=60s']
@@ -35,6 +37,12 @@ void test('a tool says that it has reached another member', async (t) => {
     assert.ok((run.stdout + run.stderr).includes(text), JSON.stringify(run))
     if (code !== undefined) assert.equal(run.code, code, words)
   }
+
+  // Requests for m1 go to the URL that only it advertises.
+  const { members } = JSON.parse((await runTool(v3, 'doctor', '-w', 'json')).stdout) as {
+    members: { endpoint: string }[]
+  }
+  assert.equal(members[0]?.endpoint, alias)
 
   // The member that responds must not hide a stopped one.
   await second.server.stop()

@@ -186,6 +186,27 @@ export const expectedDifferences: readonly {
     reason: 'its error text holds ids of cluster and member, which depend on the ports',
   },
   {
+    steps: [
+      'endpoint-12-subcommand-unknown-extra-arguments',
+      'etcdutl-03-snapshot-status-of-what-is-no-snapshot step 4',
+      'etcdutl-09-defragment-with-bad-arguments step 2',
+      'kv-08-put-with-wrong-argument-counts step 1',
+      'kv-19-get-with-options-that-exclude-each-other step 5',
+      'lease-19-subcommand-missing-or-unknown step 0',
+      'lease-19-subcommand-missing-or-unknown step 2',
+      'role-03-grant-badly step 5',
+      'snapshot-10-subcommand-unknown step 0',
+      'user-09-subcommand-unknown step 0',
+      'user-09-subcommand-unknown step 1',
+      'v2-cluster-health-01-one-and-its-failures step 2',
+      'v2-ls-02-other-formats-and-bad-flags step 5',
+      'v2-mkdir-02-time-to-live-and-bad-arguments step 2',
+    ],
+    pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
+    reason:
+      'etcdctl drops a surplus argument or an unknown subcommand, and succeeds (docs/reference/differences.md)',
+  },
+  {
     steps: ['txn-10-quotes-and-escapes step 2'],
     pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
     reason: 'etcdctl cut single-quoted words short until 3.5.28',

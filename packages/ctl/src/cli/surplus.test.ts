@@ -25,7 +25,8 @@ async function pathsIn({ commands = [] }: Tree): Promise<string[][]> {
 const UNBOUNDED = /^(lock|member leave|recover|exec-watch|__keys|help|version)$/
 /** A command that accepts its arguments fails at this instead. */
 const NO_MEMBER = 'unix://no-member:0'
-const REJECTION = /argument|unknown command|accepts 1 arg|No help topic|Provide|ID is not provided|<filename>/
+const REJECTION =
+  /argument|command needs|is deprecated|unknown command|accepts 1 arg|No help topic|Provide|ID is not provided|<filename>/
 
 for (const { name, tree, tool, env } of [
   { name: 'etcdctl', tree: root, tool: run, env: { ETCDCTL_ENDPOINTS: NO_MEMBER } },

@@ -187,7 +187,10 @@ async function keep(invocation: Invocation, dir: string): Promise<void> {
 function failureText(error: unknown, path: string, limit: AbortSignal | undefined): string {
   if (limit?.aborted === true) return callErrorText(new ApiError('contextDeadlineExceeded'))
   const text = error instanceof Error && 'syscall' in error ? fileErrorText(error) : callErrorText(error)
-  return text.startsWith('open ') ? `could not open ${path} (${text})` : text
+  // etcdctl's text, which scripts match, has no random part in the name.
+  return text.startsWith('open ')
+    ? `could not open ${path}.part (${text.replace(/\.etcd-ts-\w+(?=\.part)/, '')})`
+    : text
 }
 
 /** Also detects an unreachable member, for which the snapshot stream would wait forever. */

@@ -15,7 +15,7 @@ for (const { line, target, result, key, union } of [
     union: { case: 'value', value: Buffer.from('bar') },
   },
   {
-    line: 'val( `a "key"`) !=  "\\x00\\n" and more',
+    line: 'val( `a "key"`) !=  "\\x00\\n" # a comment',
     target: CompareTarget.VALUE,
     result: CompareResult.NOT_EQUAL,
     key: 'a "key"',

@@ -136,11 +136,11 @@ for (const program of ['sh', process.execPath]) {
   })
 }
 
-void test('each interactive line starts a watch with its own flags', async (t) => {
+void test('each interactive line starts a watch with its own flags, after those of the command line', async (t) => {
   const { endpoint, creations } = await startMember(t, [])
   const lines = [
     'watch a --rev 5 --prefix',
-    'watch b -- echo',
+    'watch b --prev-kv=false -- echo',
     'watch "c\\n" d --prev-kv',
     '',
     'get x',
@@ -153,10 +153,10 @@ void test('each interactive line starts a watch with its own flags', async (t) =
       return [Buffer.from(key).toString(), Buffer.from(rangeEnd).toString(), startRevision, prevKv]
     }),
     [
-      ['a', 'b', 5n, false],
+      ['a', 'b', 5n, true],
       ['b', '', 0n, false],
       ['c\n', 'd', 0n, true],
-      ['g', '', 0n, false],
+      ['g', '', 0n, true],
     ],
   )
   assert.equal(
@@ -199,7 +199,6 @@ for (const { words, variables, range } of [
   { words: ['--', 'true'], variables: { ETCDCTL_WATCH_KEY: 'k' }, range: ['k', ''] },
   { words: [], variables: { ETCDCTL_WATCH_KEY: 'k', ETCDCTL_WATCH_RANGE_END: 'l' }, range: ['k', 'l'] },
   { words: ['', '--prefix'], variables: {}, range: ['\0', '\0'] },
-  { words: ['a', 'b', 'c'], variables: {}, range: ['a', ''] },
   { words: ['a', '--', 'a', 'b'], variables: {}, range: ['a', ''] },
 ]) {
   void test(`what is watched: ${JSON.stringify([...words, variables])}`, async (t) => {

@@ -125,7 +125,7 @@ for (const { args, stdout } of [
     stdout: 'NAME:\n    - Shows a list of commands or help for one command\n\nUSAGE:\n    [command]\n',
   },
   { args: ['-v', 'put'], stdout: `etcdctl version: ${COMPAT_VERSION}\nAPI version: 2\n` },
-  { args: ['-o', 'x', 'put', 'a', '--ttl=3', 'b'], stdout: 'a,b ttl=3 o=x\n' },
+  { args: ['-o', 'x', 'put', 'a', '--ttl=3'], stdout: 'a ttl=3 o=x\n' },
   { args: ['--', 'member', 'list'], stdout: 'listed\n' },
 ]) {
   void test(`ctl ${args.join(' ')}`, async () => assert.deepEqual(await call(...args), [0, stdout, '']))

@@ -97,6 +97,7 @@ function helpCommand(path: GroupPath): Command {
     name: 'help',
     usage: 'Shows a list of commands or help for one command',
     argsUsage: '[command]',
+    checksArguments: true,
     async run({ args: [word], io }) {
       const { programHelp } = await import('./help.ts')
       io.out(word === undefined ? await programHelp(path) : await topicHelp(path, word))

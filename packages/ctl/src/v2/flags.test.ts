@@ -66,17 +66,17 @@ void test('a flag is rejected if given under two names', () => {
   })
 })
 
-for (const { args, front } of [
+for (const { args, front, runsProgram } of [
   { args: ['/k', 'v', '--ttl', '5'], front: ['--ttl', '5', '/k', 'v'] },
   { args: ['/k', '--ttl=5', 'v'], front: ['--ttl=5', '/k', 'v'] },
   { args: ['/k', '-x'], front: ['/k', '-x'] },
-  { args: ['/k', '-r', 'v', 'w'], front: ['-r', 'v', '/k', 'w'] },
+  { args: ['/k', '-r', 'v', 'w'], front: ['-r', '/k', 'v', 'w'] },
   { args: ['/k', 'v', '--', '-r'], front: ['--', '/k', 'v', '-r'] },
-  { args: ['-r', '/k', '--', 'sh', '-c'], front: ['-r', '/k', '--', 'sh', '-c'] },
-  { args: ['/k', '--ttl', '-r', '-'], front: ['--ttl', '-r', '-', '/k'] },
+  { args: ['-r', '/k', '--', 'sh', '-c'], front: ['-r', '/k', '--', 'sh', '-c'], runsProgram: true },
+  { args: ['/k', '--ttl', '-r', '-'], front: ['--ttl', '-r', '/k', '-'] },
 ]) {
   void test(`flags come first in ${args.join(' ')}`, () => {
-    assert.deepEqual(new Flags(SPECS).toFront(args), front)
+    assert.deepEqual(new Flags(SPECS).toFront(args, { runsProgram: runsProgram === true }), front)
   })
 }
 

@@ -50,7 +50,7 @@ for (const product of [ours, theirs]) {
           const program = etcdctl(t, stage, '>/dev/full', words)
           await secondRenewal(stage)
           await program.signal('SIGTERM')
-          assert.equal(await program.exit(), 0)
+          assert.equal(await program.exit(), product === ours ? 1 : 0)
         })
 
       void test(
@@ -89,6 +89,7 @@ void test('a backup counts although it cannot say so', { skip: ours.skip, ...tie
     return saved.size >= 2
   })
   await program.signal('SIGTERM')
-  assert.equal(await program.exit(), 0)
+  assert.equal(await program.exit(), 1)
+  assert.match(program.output.lines.join('\n'), /the output is incomplete/)
   assert.doesNotMatch(program.output.lines.join('\n'), /the backup failed/)
 })

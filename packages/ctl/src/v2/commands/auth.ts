@@ -6,6 +6,7 @@ const enable: Command = {
   name: 'enable',
   usage: 'enables authentication',
   argsUsage: ' ',
+  checksArguments: true,
   run: (invocation) => change(invocation, 'PUT', 'Enabled'),
 }
 
@@ -13,6 +14,7 @@ const disable: Command = {
   name: 'disable',
   usage: 'disables authentication',
   argsUsage: ' ',
+  checksArguments: true,
   run: (invocation) => change(invocation, 'DELETE', 'Disabled'),
 }
 

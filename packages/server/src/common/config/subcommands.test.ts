@@ -4,7 +4,7 @@ import { parseSubcommand } from './subcommands.ts'
 
 for (const { args, code, stdout = '', stderr = '' } of [
   { args: ['gateway'], code: 0, stdout: 'gateway related command' },
-  { args: ['gateway', 'nope'], code: 0, stdout: 'gateway related command' },
+  { args: ['gateway', 'nope'], code: 1, stderr: 'Error: unknown command "nope" for "etcd gateway"' },
   { args: ['gateway', 'help', 'start'], code: 0, stdout: 'gateway related command' },
   { args: ['gateway', '-h'], code: 0, stdout: 'gateway related command' },
   { args: ['gateway', '--help', 'start'], code: 0, stdout: 'gateway related command' },
@@ -37,9 +37,9 @@ for (const { args, code, stdout = '', stderr = '' } of [
     stdout: 'failed to validate listen address: bad',
   },
   {
-    args: ['gateway', 'start', 'extra', '--listen-addr=bad'],
+    args: ['gateway', 'start', '--endpoints', 'a:1', 'b:1'],
     code: 1,
-    stdout: 'failed to validate listen address: bad',
+    stderr: 'Error: gateway start command accepts no arguments',
   },
   {
     args: ['gateway', 'start', '--listen-addr', '0.0.0.0'],
