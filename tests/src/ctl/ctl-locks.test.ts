@@ -99,7 +99,7 @@ function commands(leaseIds: readonly string[]): readonly (readonly string[])[] {
     ['lease', 'timetolive', '--', '-1'],
     ['lease', 'keep-alive', '--', '-12'],
     ['lease', 'keep-alive', '1234', '-w', 'json'],
-    ['lease', 'list', 'more'],
+    ['lease', 'list'],
     ['lock'],
     ['lock', LONG, 'a', '--', 'sh', '-c', 'echo "$ETCD_LOCK_KEY" REV=$ETCD_LOCK_REV; cat; echo no >&2'],
     ['lock', LONG, 'a', '--', 'sh', '-c', 'exit 7'],

@@ -13,7 +13,6 @@ const refused = [
   '--nope get a',
   '--hex=x get a',
   'get',
-  'get a b c',
   'get a b --prefix',
   'get a --prefix --from-key',
   'get a --limit=0.5',

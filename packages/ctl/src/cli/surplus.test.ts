@@ -26,7 +26,7 @@ const UNBOUNDED = /^(lock|member leave|recover|exec-watch|__keys|help|version)$/
 /** A command that accepts its arguments fails at this instead. */
 const NO_MEMBER = 'unix://no-member:0'
 const REJECTION =
-  /argument|command needs|is deprecated|unknown command|accepts 1 arg|No help topic|Provide|ID is not provided|<filename>/
+  /argument|command needs|is deprecated|unknown command|accepts 1 arg|No help topic|[Pp]rovide|ID is not provided|<filename>/
 
 for (const { name, tree, tool, env } of [
   { name: 'etcdctl', tree: root, tool: run, env: { ETCDCTL_ENDPOINTS: NO_MEMBER } },

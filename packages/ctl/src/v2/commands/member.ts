@@ -13,6 +13,7 @@ const list: Command = {
   name: 'list',
   usage: 'lists the members',
   argsUsage: ' ',
+  checksArguments: true,
   async run(invocation) {
     expectNoArguments(invocation)
     const client = await openClient(invocation)

@@ -24,6 +24,7 @@ const add: Command = {
   name: 'add',
   usage: 'creates a role without permissions',
   argsUsage: '<role>',
+  checksArguments: true,
   async run(invocation) {
     const { client, name } = await openForRole(invocation)
     // A read error can be ignored: the write below reports the same problem.
@@ -38,6 +39,7 @@ const get: Command = {
   name: 'get',
   usage: 'shows the permissions of a role',
   argsUsage: '<role>',
+  checksArguments: true,
   async run(invocation) {
     const { client, name } = await openForRole(invocation)
     const { role, permissions } = await readRole(client, invocation, name)
@@ -52,6 +54,7 @@ const list: Command = {
   name: 'list',
   usage: 'lists the roles',
   argsUsage: ' ',
+  checksArguments: true,
   async run(invocation) {
     expectNoArguments(invocation)
     const client = await openAuthClient(invocation)
@@ -70,6 +73,7 @@ const remove: Command = {
   name: 'remove',
   usage: 'removes a role',
   argsUsage: '<role>',
+  checksArguments: true,
   async run(invocation) {
     const { client, name } = await openForRole(invocation)
     await authRequest(client, invocation, { method: 'DELETE', path: rolePath(name) })

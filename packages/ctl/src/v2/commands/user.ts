@@ -16,6 +16,7 @@ const add: Command = {
   name: 'add',
   usage: 'creates a user; prompts for the password unless it is given as NAME:PASSWORD',
   argsUsage: '<user>',
+  checksArguments: true,
   async run(invocation) {
     const { client, name: given } = await openForUser(invocation)
     const colon = given.indexOf(':')
@@ -30,6 +31,7 @@ const get: Command = {
   name: 'get',
   usage: "shows a user's roles",
   argsUsage: '<user>',
+  checksArguments: true,
   async run(invocation) {
     const { client, name } = await openForUser(invocation)
     const response = await authRequest(client, invocation, { method: 'GET', path: userPath(name) })
@@ -44,6 +46,7 @@ const list: Command = {
   name: 'list',
   usage: 'lists the users',
   argsUsage: '<user>',
+  checksArguments: true,
   async run(invocation) {
     expectNoArguments(invocation)
     const client = await openAuthClient(invocation)
@@ -57,6 +60,7 @@ const remove: Command = {
   name: 'remove',
   usage: 'removes a user',
   argsUsage: '<user>',
+  checksArguments: true,
   async run(invocation) {
     const { client, name } = await openForUser(invocation)
     await authRequest(client, invocation, { method: 'DELETE', path: userPath(name) })
@@ -96,6 +100,7 @@ const passwd: Command = {
   name: 'passwd',
   usage: "changes a user's password",
   argsUsage: '<user>',
+  checksArguments: true,
   async run(invocation) {
     const { client, name } = await openForUser(invocation)
     const password = await invocation.io.readSecret('New password: ')
