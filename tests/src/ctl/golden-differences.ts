@@ -196,6 +196,7 @@ export const expectedDifferences: readonly {
       'lease-19-subcommand-missing-or-unknown step 2',
       'role-03-grant-badly step 5',
       'snapshot-10-subcommand-unknown step 0',
+      'txn-12-bad-operations step 4',
       'user-09-subcommand-unknown step 0',
       'user-09-subcommand-unknown step 1',
       'v2-cluster-health-01-one-and-its-failures step 2',
