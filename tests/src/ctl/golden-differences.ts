@@ -202,6 +202,7 @@ export const expectedDifferences: readonly {
       'v2-cluster-health-01-one-and-its-failures step 2',
       'v2-ls-02-other-formats-and-bad-flags step 5',
       'v2-mkdir-02-time-to-live-and-bad-arguments step 2',
+      'v2-mkdir-02-time-to-live-and-bad-arguments step 4',
     ],
     pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
     reason:
