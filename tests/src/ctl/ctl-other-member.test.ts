@@ -10,6 +10,8 @@ void test('a tool says that it has reached another member', async (t) => {
   const [first, second] = [cluster.member('m1'), cluster.member('m2')]
   const shared = first.server.clientUrl
   second.server.flags = [`--advertise-client-urls=${shared}`]
+  const alias = shared.replace('127.0.0.1', 'localhost')
+  first.server.flags = [`--advertise-client-urls=${shared},${alias}`]
   await cluster.start()
   const ctl = [...ourCtlCommand(), `--endpoints=${shared}`]
   const v3 = [...ctl, '--dial-timeout=60s', '--command-timeout=60s']
@@ -26,8 +28,8 @@ void test('a tool says that it has reached another member', async (t) => {
   for (const { tool = v3, words, code, text = mismatch } of [
     { words: 'endpoint health --cluster', code: 0 },
     { words: 'endpoint status --cluster', code: 0 },
-    { words: 'endpoint hashkv --cluster', code: 0 },
-    { words: 'defrag --cluster', code: 0 },
+    { words: 'endpoint hashkv --cluster', code: 1 },
+    { words: 'defrag --cluster', code: 1 },
     { words: 'doctor', text: 'reached m1 instead of m2' },
     { tool: v2, words: 'cluster-health', code: 0 },
   ]) {
@@ -35,6 +37,12 @@ void test('a tool says that it has reached another member', async (t) => {
     assert.ok((run.stdout + run.stderr).includes(text), JSON.stringify(run))
     if (code !== undefined) assert.equal(run.code, code, words)
   }
+
+  // Requests for m1 go to the URL that only it advertises.
+  const { members } = JSON.parse((await runTool(v3, 'doctor', '-w', 'json')).stdout) as {
+    members: { endpoint: string }[]
+  }
+  assert.equal(members[0]?.endpoint, alias)
 
   // The member that responds must not hide a stopped one.
   await second.server.stop()
@@ -52,6 +60,7 @@ void test('a tool says that it has reached another member', async (t) => {
   second.server.flags = [`--advertise-client-urls=${shared},${second.server.clientUrl}`]
   await second.server.start()
   await runWell(v3, 'endpoint', 'health', '--cluster')
+  await runWell(v3, 'endpoint', 'hashkv', '--cluster')
 })
 
 void test('any member may respond at the URL that a gRPC proxy advertises', async (t) => {
