@@ -7,7 +7,7 @@ import {
   MaintenanceService,
   WatchService,
 } from './generated/etcdserverpb.ts'
-import { DiagnosticsService, MembershipService } from './generated/etcdts.ts'
+import { BackupService, DiagnosticsService, MembershipService } from './generated/etcdts.ts'
 import { HealthService } from './generated/grpc-health-v1.ts'
 import { ElectionService } from './generated/v3electionpb.ts'
 import { LockService } from './generated/v3lockpb.ts'
@@ -22,6 +22,7 @@ export const services: Readonly<Record<string, Service>> = {
   'v3lockpb.Lock': LockService,
   'v3electionpb.Election': ElectionService,
   'grpc.health.v1.Health': HealthService,
+  'etcdts.Backup': BackupService,
   'etcdts.Diagnostics': DiagnosticsService,
   'etcdts.Membership': MembershipService,
 }

@@ -42,6 +42,13 @@ export class EventHistory {
     this.#sizes[back] = bytes
   }
 
+  /** The events after `index`, oldest first; undefined if some may have been dropped. */
+  after(index: number): V2Event[] | undefined {
+    if (index + 1 < (this.#at(0)?.node.modifiedIndex ?? Infinity)) return undefined
+    const events = Array.from({ length: this.#size }, (_, i) => this.#at(i)!)
+    return events.filter(({ node }) => node.modifiedIndex > index)
+  }
+
   ring(): EventRing {
     return { events: [...this.#ring], front: this.#front, size: this.#size }
   }

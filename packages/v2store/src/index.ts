@@ -1,4 +1,5 @@
 export { formatTime } from './rfc3339.ts'
+export { changeLines, replayChangeLines } from './changes.ts'
 export { eventText } from './event-json.ts'
 export { V2Activity, type V2Stats } from './v2-stats.ts'
 export { V2Code, V2Error } from './v2-error.ts'

@@ -86,6 +86,12 @@ export class V2Store {
     this.#history = new EventHistory()
   }
 
+  /** The changes from a positive `index` to the present, oldest first; undefined if the history does not have them. */
+  eventsAfter(index: number): readonly V2Event[] | undefined {
+    if (index === 0 || index > this.#index) return undefined
+    return index === this.#index ? [] : this.#history.after(index)
+  }
+
   get stats(): Readonly<V2Stats> {
     return { ...this.#stats, watchers: this.#hub.size }
   }

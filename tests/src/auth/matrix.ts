@@ -36,7 +36,7 @@ const NO_MEMBER = { ID: 1n, peerURLs: ['http://localhost:1'] }
 
 const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService, WatchService } =
   etcdserverpb
-const { DiagnosticsService, MembershipService } = etcdts
+const { BackupService, DiagnosticsService, MembershipService } = etcdts
 const { HealthService } = healthpb
 const { LockService } = v3lockpb
 const { ElectionService } = v3electionpb
@@ -78,6 +78,7 @@ export const rows: readonly Row[] = [
   { method: MaintenanceService.Hash, request: {}, may: root },
   { method: MaintenanceService.HashKV, request: {}, may: root },
   { method: MaintenanceService.Snapshot, request: {}, may: root },
+  { method: BackupService.V2Changes, request: {}, may: root },
   { method: MaintenanceService.MoveLeader, request: { targetID: 1n }, may: root },
   { method: MaintenanceService.Downgrade, request: { version: 'none' }, may: root },
 

@@ -166,7 +166,8 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
       await stopAndSet(servers, `--restore-from=${file}`, `--replace-cluster=${hexId(clusterId)}`)
       await assemble(servers)
       const skipped = (await put(server, 'later')).header!.revision - revision
-      assert.ok(skipped > 1e9 && skipped <= (round === 0 ? 9e13 : 2e9), String(skipped))
+      // The second restore follows the clock too, instead of running ahead of it.
+      assert.ok(round === 0 ? skipped > 1e9 && skipped <= 9e13 : skipped > 1000 && skipped < 1e9, String(skipped))
     }
   })
 

@@ -348,6 +348,10 @@ export const callRows: readonly CallRow[] = [
       },
     }
   }),
+  row(etcdts.BackupService.V2Changes, READ, () => ({
+    request: { whole: true },
+    check: ({ blob }) => assert.match(text(blob)!, /^\{"Root":/),
+  })),
   row(Maintenance.MoveLeader, { audited: true, header: 'none' }, ({ parts }) => {
     const { features, cluster, target, other } = parts
     const request = { targetID: other.id }

@@ -16,6 +16,8 @@ export interface RenewOptions extends Deadline {
 /** Supplies the auth token that requests carry. */
 export interface TokenSource {
   readonly token: string | undefined
+  /** The name and password as an HTTP `Basic` header, if the client has them. */
+  readonly basic?: string | undefined
   /** True until the first authentication has succeeded. Requests must call `renew` first. */
   readonly isFirstMissing: boolean
   /**

@@ -11,6 +11,7 @@ import {
   type RestoreTarget,
   directoryStore,
   replayChanges,
+  replayV2Changes,
 } from '@etcd-ts/data-dir'
 import type { FlagSet } from '../cli/flags.ts'
 import { loggerOf } from '../connection/logger.ts'
@@ -28,7 +29,7 @@ function isDirectory(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true
 }
 
-type Source = Pick<RestoreOptions, 'snapshot' | 'prepare'> & { readonly skipHashCheck?: true }
+type Source = Pick<RestoreOptions, 'snapshot' | 'prepare' | 'prepareV2'> & { readonly skipHashCheck?: true }
 
 /**
  * Calls `restore` with a snapshot file, or with the point of a continuous backup that the flags select.
@@ -93,6 +94,7 @@ async function findSource(
     // `find` has checked it, unless the flag says not to.
     skipHashCheck: true,
     prepare: point.hasChanges ? (copy) => replayChanges(copy, backups, point, logger) : undefined,
+    prepareV2: (store) => replayV2Changes(store, backups, point),
   }
 }
 

@@ -14,6 +14,7 @@ import { writeMetrics } from './metrics-file.ts'
 import { OtherClusterError, checkCluster } from './one-cluster.ts'
 import { catchUp, recordProgress } from './progress.ts'
 import { saveSnapshots } from './save-snapshots.ts'
+import { V2Poll } from './v2-poll.ts'
 
 const POLL_EVERY_MS = 500
 
@@ -33,12 +34,13 @@ export async function followCluster(outer: Keeping, watcher: Watcher): Promise<v
   const keeping = { ...outer, signal: end.signal }
   const leases = new LeasePoll(keeping)
   const compactions = new CompactionPoll(keeping)
+  const v2 = new V2Poll(keeping)
   let lastPoll: Promise<PollOutcome> | undefined
   const tasks = [
     followChanges(keeping, watcher, leases),
-    settleChanges(keeping, leases, () => (lastPoll = poll(keeping, leases, compactions))),
-    recordProgress(keeping),
-    saveSnapshots(keeping),
+    settleChanges(keeping, leases, () => (lastPoll = poll(keeping, leases, compactions, v2))),
+    recordProgress(keeping, v2),
+    saveSnapshots(keeping, v2),
   ]
   try {
     await Promise.race(tasks)
@@ -96,7 +98,7 @@ function within<Result>(timeoutMs: number, promise: Promise<Result>): Promise<Re
 }
 
 /** Saves the changes to leases and compactions. @throws OtherClusterError, a file system error */
-async function poll(keeping: Keeping, leases: LeasePoll, compactions: CompactionPoll): Promise<PollOutcome> {
+async function poll(keeping: Keeping, leases: LeasePoll, compactions: CompactionPoll, v2: V2Poll): Promise<PollOutcome> {
   const { clusterId, writer, io, signal } = keeping
   const saved = { clusterId, revision: writer.revision }
   let polled: PolledState
@@ -107,7 +109,7 @@ async function poll(keeping: Keeping, leases: LeasePoll, compactions: Compaction
     const compaction = await compactions.poll(before.revision)
     polled = { ...(await leases.poll()), compaction }
     // The poll's result must be written after every revision that the cluster had reached by then.
-    await catchUp(keeping)
+    await catchUp(keeping, v2)
   } catch (error) {
     if (signal.aborted) return 'failed'
     if (error instanceof OtherClusterError || isFileError(error)) throw error

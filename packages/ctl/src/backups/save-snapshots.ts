@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ApiError } from '@etcd-ts/api'
+import { v2IndexIn } from '@etcd-ts/data-dir'
 import { withCheckedDigest, writeFileFrom } from '@etcd-ts/data-dir/saving'
 import { isDiskFull, isSyncFailure, systemClock, systemDisk, TIMER_MS_MAX } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
@@ -9,6 +10,7 @@ import { fileErrorText } from '../process/file-error.ts'
 import type { Keeping } from './keeping.ts'
 import { hashOfMember } from './member-hash.ts'
 import { catchUp } from './progress.ts'
+import type { V2Poll } from './v2-poll.ts'
 
 /** The longest delay before a retry, after all members have failed. */
 const RETRY_MS_MAX = 60_000
@@ -16,7 +18,7 @@ const RETRY_MS_MAX = 60_000
 const CHUNK_TIMEOUTS = 12
 
 /** Saves snapshots when they are due, and removes expired ones. After a failure it tries the next member. */
-export async function saveSnapshots(keeping: Keeping): Promise<void> {
+export async function saveSnapshots(keeping: Keeping, v2: V2Poll): Promise<void> {
   const { client, backups, writer, everyMs, keepMs, io, signal } = keeping
   const countMin = Math.ceil(keepMs / everyMs)
   for (let attempt = 0, isFull = false; !signal.aborted;) {
@@ -31,7 +33,7 @@ export async function saveSnapshots(keeping: Keeping): Promise<void> {
     try {
       // Expired files may be what leaves no room for the snapshot.
       await backups.thin(keepMs, isFull ? 0 : countMin - 1)
-      const path = await saveSnapshot(keeping, endpoint)
+      const path = await saveSnapshot(keeping, v2, endpoint)
       isFull = false
       io.out(`Snapshot saved at ${path}\n`)
       await backups.thin(keepMs, countMin)
@@ -72,7 +74,7 @@ async function* snapshotOf(
 }
 
 /** @returns its path */
-async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string> {
+async function saveSnapshot(keeping: Keeping, v2: V2Poll, endpoint: string): Promise<string> {
   const { client, backups, writer, timeoutMs, signal } = keeping
   const { store } = backups
   // Check first: a stream would hang on an unresponsive member, and a learner does not serve the hash needed for
@@ -89,7 +91,9 @@ async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string>
     const chunks = snapshotOf(keeping, endpoint)
     await writeFileFrom(systemDisk, draft, withCheckedDigest(chunks))
     const member = await hashOfMember(keeping, endpoint, 0)
-    const { name } = await writer.add(draft, member, await catchUp(keeping))
+    // Later v2 changes need a store to follow. A snapshot has none if it was empty, or if the member runs etcd.
+    const whole = v2IndexIn(draft) === 0 && writer.v2Index > 0
+    const { name } = await writer.add(draft, member, await catchUp(keeping, v2, { whole }))
     return await store.fetch(name)
   } finally {
     await rm(store.drafts, { recursive: true, force: true })

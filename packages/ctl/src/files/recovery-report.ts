@@ -1,5 +1,5 @@
 import { hexId, shellWord } from '@etcd-ts/api'
-import { type Member, type RecoveryPlan, SKIPPED_REVISIONS, type Survey, dataPaths } from '@etcd-ts/data-dir'
+import { type Member, type RecoveryPlan, type Survey, dataPaths } from '@etcd-ts/data-dir'
 import { printable } from '@etcd-ts/platform/terminal'
 import { type Format, display } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
@@ -106,7 +106,7 @@ function stepsOf({ surveys, cluster }: Recovery): string[] {
   const hasWalDir = surveys.some(({ paths }) => paths.wal !== dataPaths(paths.dataDir).wal)
   const walStep = `\n   Give it an empty WAL directory first, and move the files of ${dataPaths(dataDir).wal} there.`
   const steps = [
-    `Create ${dataDir}, a new cluster with ${name} as its only voter. Its revision is bumped by ${SKIPPED_REVISIONS}, so that clients notice the recovery.`,
+    `Create ${dataDir}, a new cluster with ${name} as its only voter. Its revision is bumped, so that clients notice the recovery.`,
     `Start ${name} with its usual flags, but with --data-dir=${shellWord(dataDir)} ${identityFlags(name, peerUrls)}` +
       (hasWalDir ? walStep : ''),
   ]

@@ -2,6 +2,8 @@ import {
   type InitialCluster,
   type Member,
   UnlistedNameError,
+  firstRevisionAfter,
+  firstRevisionFor,
   memberNamed,
   newMembers,
   parseInitialCluster,
@@ -33,6 +35,7 @@ export async function restoreFromFile(invocation: Invocation): Promise<void> {
   if (bumpRevision > 0 !== flags.bool('mark-compacted')) {
     throw badArguments('--mark-compacted required if --revision-bump > 0')
   }
+  const isAutomatic = !flags.changed('bump-revision') && !flags.changed('mark-compacted')
   const name = flags.text('name')
   const dataDir = flags.text('data-dir')
   try {
@@ -46,10 +49,16 @@ export async function restoreFromFile(invocation: Invocation): Promise<void> {
       members,
       skipHashCheck: flags.bool('skip-hash-check'),
       bumpRevision,
+      firstRevision: isAutomatic ? automaticBump(members, flags.text('initial-cluster-token')) : undefined,
       logger: loggerOf(io),
     }
     await withSource(snapshot, flags, options.logger, (source) => restoreSnapshot({ ...options, ...source }))
-    if (!flags.changed('initial-cluster-token'))
+    if (isAutomatic)
+      options.logger.info('bumped the revision and compacted the history, so that clients notice the restore', {
+        advice: 'to keep the history, restore all members with --bump-revision=0',
+      })
+    // The clock gives a single member a new ID.
+    if (!flags.changed('initial-cluster-token') && !(isAutomatic && members.length === 1))
       options.logger.warn(
         'the cluster may have its old ID with a lower term, which clients such as Patroni reject as stale',
         { advice: 'restore all members with one new --initial-cluster-token, or restart those clients' },
@@ -59,6 +68,12 @@ export async function restoreFromFile(invocation: Invocation): Promise<void> {
     const hint = error instanceof UnlistedNameError ? error.advice : undefined
     throw new ExitError(ExitCode.Error, fileErrorText(error), { cause: error, hint })
   }
+}
+
+/** Several members must arrive at the same revision, so only a single one can go by the clock. */
+function automaticBump(members: readonly Member[], token: string): (revision: number) => number {
+  return (revision) =>
+    members.length === 1 ? firstRevisionAfter(revision, Date.now()) : firstRevisionFor(revision, token)
 }
 
 /** As in etcd's tools, the error does not name the flag. */

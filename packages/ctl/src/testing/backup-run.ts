@@ -309,7 +309,7 @@ class BackupRun {
       `--data-dir=${dataDir}`,
       ...this.#restoreFlags,
       ...(random.chance(0.2) ? [`--initial-cluster-token=${this.#epochs.length}`] : []),
-      ...(bump > 0 ? [`--bump-revision=${bump}`, '--mark-compacted'] : []),
+      ...(bump > 0 ? [`--bump-revision=${bump}`, '--mark-compacted'] : ['--bump-revision=0']),
     ]
     const revision = random.between(Math.max(firstRevision, old.revision - 4), old.revision)
     const { code } = await etcdutl('snapshot', 'restore', this.#folder, `--rev=${revision}`, ...flags)

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
-import { SKIPPED_REVISIONS, dataPaths, rewriteDatabase } from '@etcd-ts/data-dir'
+import { dataPaths, rewriteDatabase } from '@etcd-ts/data-dir'
 import { systemClock } from '@etcd-ts/platform'
 import type { MemberOptions } from '@etcd-ts/server'
 import { type Scope, SeededRandom, eventually, trace } from '@etcd-ts/testkit'
@@ -271,7 +271,7 @@ class RecoveryRun {
     const { db } = dataPaths(image)
     const dataDir = this.#bench.path('restored')
     const flags = [`--data-dir=${dataDir}`, ...(await this.#bench.restoreFlags())]
-    const { stderr } = await etcdutlWell('snapshot', 'restore', db, '--skip-hash-check', ...flags)
+    const { stderr } = await etcdutlWell('snapshot', 'restore', db, '--skip-hash-check', '--bump-revision=0', ...flags)
     const printed = await this.#json<{ hash: number; hashRevision: number }>('hashkv', db)
     const state = await this.#bench.withMember({ dataDir }, async ({ client, endpoint }) => {
       const { hash, header } = await client.maintenance.hashKv(endpoint, 0n)
@@ -294,9 +294,9 @@ class RecoveryRun {
     const dataDir = this.#copy(image)
     const target = this.#bench.path(tool)
     if (tool === 'recover') {
-      await etcdutlWell(tool, dataDir, `--data-dir=${target}`, '--yes')
+      const { stderr } = await etcdutlWell(tool, dataDir, `--data-dir=${target}`, '--yes')
       const state = await this.#bench.withMember({ dataDir: target }, ({ client }) => stateOf(client))
-      return assertSameState({ ...state, revision: state.revision - SKIPPED_REVISIONS }, expected, tool)
+      return assertSameState({ ...state, revision: state.revision - bumpIn(stderr) }, expected, tool)
     }
     const flags = { migrate: ['--target-version=3.6'], backup: [`--backup-dir=${target}`] }[tool] ?? []
     await etcdutlWell(tool, `--data-dir=${dataDir}`, ...flags)

@@ -6,6 +6,7 @@ import { type MemberHash, hashRestored } from './hash-backups.ts'
 import { type PolledLease, type PolledState, rowOfLease, rowsOfPoll } from './polled-rows.ts'
 import { restoredLeases, rowsOfEvents } from './replay-changes.ts'
 import type { BackupFile } from './restore-point.ts'
+import { type V2Changes, restoredV2Index, rowsOfV2Changes } from './v2-rows.ts'
 
 interface Awaited {
   readonly revision: number
@@ -32,6 +33,7 @@ export class BackupWriter {
   /** The time of the last progress record; 0 before the first. */
   #progressMs = 0
   #leases = new Set<bigint>()
+  #v2Index = 0
   /** The callers waiting in `reached`; undefined after `stopWaiting`. */
   #awaited: Awaited[] | undefined = []
 
@@ -52,7 +54,10 @@ export class BackupWriter {
     const point = await backups.approach()
     writer.#restorableMs = point?.timeMs ?? 0
     writer.#snapshotMs = point === undefined ? 0 : await backups.savedMs(point.snapshot)
-    if (point !== undefined && isComplete) await writer.#continueFrom(point.snapshot)
+    if (point !== undefined && isComplete) {
+      await writer.#continueFrom(point.snapshot)
+      writer.#v2Index = await restoredV2Index(backups, point.snapshot)
+    }
     // A process that was killed has left its last changes in the page cache. See `#nextFile`.
     const previous = backups.changes.at(-1)
     if (previous !== undefined) await backups.store.sync(previous.name)
@@ -68,6 +73,11 @@ export class BackupWriter {
   /** The leases that a restore of the latest state would have. */
   get leases(): ReadonlySet<bigint> {
     return this.#leases
+  }
+
+  /** The v2 index that the backups have reached; 0 if they have no v2 store. */
+  get v2Index(): number {
+    return this.#v2Index
   }
 
   /** All changes through this revision have been written. */
@@ -148,6 +158,17 @@ export class BackupWriter {
     if (rows.length > 0) this.#append(this.#revision, rows)
     for (const id of state.endedLeases) this.#leases.delete(id)
     for (const { id } of state.leases) this.#leases.add(id)
+  }
+
+  /**
+   * Appends changes of the v2 store, under the same condition as `writePolled`. They may overlap with earlier ones.
+   *
+   * @throws a file system error, after which the call can be retried
+   */
+  async writeV2(changes: V2Changes): Promise<void> {
+    if (this.#isRotating) await this.#retired
+    this.#append(this.#revision, rowsOfV2Changes(changes))
+    this.#v2Index = Math.max(this.#v2Index, changes.index)
   }
 
   #append(revision: number, rows: Iterable<ChangeRow>): void {

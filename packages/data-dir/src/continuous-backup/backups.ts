@@ -225,8 +225,9 @@ export class Backups {
     while (first >= 0 && (await this.savedMs(snapshots[first]!)) > limitMs) first--
     // A snapshot replaces the ones before it only if it is still intact.
     while (first > 0 && !(await this.verify(snapshots[first]!).catch(() => false))) first--
-    const { revision = 0 } = snapshots[first] ?? {}
-    const firstChanges = changes.findLastIndex((file) => file.revision <= revision)
+    const { revision = 0, timeMs = 0 } = snapshots[first] ?? {}
+    // The file that was open during its download may have later v2 changes at the same revision.
+    const firstChanges = changes.findLastIndex((file) => file.revision <= revision && file.timeMs < timeMs)
     const old = [...snapshots.splice(0, Math.max(first, 0)), ...changes.splice(0, Math.max(firstChanges, 0))]
     for (const { name } of old) await store.remove(name)
   }

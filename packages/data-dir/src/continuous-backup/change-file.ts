@@ -14,7 +14,7 @@
  *      24             rows
  *
  *     row
- *       0   1 byte    bucket: 0 `key`, 1 `lease`, 2 `compaction` (see polled-rows.ts for the last two)
+ *       0   1 byte    bucket: 0 `key`, 1 `lease`, 2 `compaction` (see polled-rows.ts for these two), 3 `v2` (v2-rows.ts)
  *       1   4 bytes   length of the key
  *       5   4 bytes   length of the value
  *       9             key, value
@@ -31,7 +31,7 @@
 import { type DiskFile, allocateShortLived, crc32c } from '@etcd-ts/platform'
 import type { GrowingFile } from './backup-store.ts'
 
-const BUCKETS = ['key', 'lease', 'compaction'] as const
+const BUCKETS = ['key', 'lease', 'compaction', 'v2'] as const
 const MAGIC = Buffer.from('changes1')
 const FILE_HEAD_BYTES = 16
 const HEAD_BYTES = 24

@@ -31,7 +31,7 @@ export interface RestorePoint {
   readonly timeMs: number
   /** The latest intact snapshot at or before it. */
   readonly snapshot: BackupFile
-  /** Whether changes must be replayed on top of the snapshot. */
+  /** Whether changes must be replayed on top of the snapshot's database. */
   readonly hasChanges: boolean
   /** Records that arrived after this time are excluded. */
   readonly untilMs: number
@@ -55,7 +55,7 @@ export function rollForward(snapshot: BackupFile, chain: ChangeChain, target: Re
   for (const record of chain.records()) {
     if (revision === wanted && record.revision > wanted) break
     const isLater = record.timeMs > untilMs
-    if (isLater && record.revision > revision) {
+    if (isLater && (record.revision > revision || findRow(record)?.bucket === 'v2')) {
       next = record
       break
     }
@@ -64,7 +64,7 @@ export function rollForward(snapshot: BackupFile, chain: ChangeChain, target: Re
     if (isLater) continue
     revision = Math.min(record.revision, wanted)
     hasChanges ||=
-      revision > snapshot.revision || findRow(record, ({ bucket }) => bucket !== 'key') !== undefined
+      revision > snapshot.revision || findRow(record, ({ bucket }) => bucket === 'lease' || bucket === 'compaction') !== undefined
   }
   const { faults } = chain
   let isTarget = !chain.isBroken

@@ -24,6 +24,11 @@ export function addedMemberId(peerUrls: readonly string[], wallSeconds: number):
   return sha1Id([...[...peerUrls].sort(), String(wallSeconds)])
 }
 
+/** The id of a restored cluster whose members must also agree on `state`. */
+export function restoredClusterId(memberIds: readonly bigint[], state: Uint8Array): bigint {
+  return sha1Id([String(clusterIdOf(memberIds)), state])
+}
+
 /** The id of a new cluster. It never changes afterwards. */
 export function clusterIdOf(memberIds: readonly bigint[]): bigint {
   const bytes = [...memberIds]

@@ -12,12 +12,10 @@ import { bootstrapMemberId } from '../members/ids.ts'
 import type { Member } from '../members/member.ts'
 import { type DataPaths, dataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
+import { firstRevisionAfter } from '../snapshot/first-revision.ts'
 import { RECOVERY_DRAFT, fillNewDirectory } from '../snapshot/new-directory.ts'
 import { type RestoreOptions, restoreMember } from '../snapshot/restore-snapshot.ts'
 import type { RecoveryPlan } from './plan.ts'
-
-/** The revision bump. It must exceed the number of revisions that the recovery can have lost. */
-export const SKIPPED_REVISIONS = 1_000_000_000
 
 export interface RecoveryOptions extends Pick<RestoreOptions, 'firstRevision' | 'replacedIds'> {
   readonly plan: RecoveryPlan
@@ -86,8 +84,8 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
       memberId: id,
       members: [{ id, name, peerUrls, isLearner: false, clientUrls: [] }, ...learners],
       skipHashCheck: true,
-      bumpRevision: SKIPPED_REVISIONS,
-      firstRevision: options.firstRevision,
+      bumpRevision: 0,
+      firstRevision: options.firstRevision ?? ((revision) => firstRevisionAfter(revision, Date.now())),
       replacedIds: options.replacedIds ?? (log?.log === undefined ? [] : [log.log.clusterId]),
       logger,
     })

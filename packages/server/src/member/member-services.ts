@@ -15,6 +15,8 @@ import { kvService } from '../api/rpc/kv.ts'
 import { leaseService } from '../api/rpc/lease.ts'
 import { maintenanceService } from '../api/rpc/maintenance.ts'
 import { setWantedMethod } from '../api/rpc/membership.ts'
+import { v2ChangesMethod } from '../api/rpc/v2-backup.ts'
+import { V2AuthStore } from '../api/v2/auth/auth-store.ts'
 import { watchService } from '../api/rpc/watch.ts'
 import type { MemberParts } from './parts.ts'
 
@@ -22,12 +24,14 @@ import type { MemberParts } from './parts.ts'
 export function memberServices(parts: MemberParts): ServiceTable {
   // The lock and election services are in-process clients of the same methods.
   const clientFor = clientsOf(() => ownServices, parts)
+  const backupParts = { ...parts, v2Users: new V2AuthStore(parts) }
   const methods = [
     ...kvService(parts),
     ...watchService(parts),
     ...leaseService(parts),
     ...clusterService(parts),
-    ...maintenanceService(parts),
+    ...maintenanceService(backupParts),
+    v2ChangesMethod(backupParts),
     ...lockService(clientFor, parts),
     ...electionService(clientFor, parts),
     ...authService(parts),

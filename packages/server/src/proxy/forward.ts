@@ -21,7 +21,7 @@ import { changeMessage } from './change-message.ts'
 import { type Rewriting, unchanged } from './namespace.ts'
 
 /** The metadata that members act on. All other metadata is hop-by-hop. */
-const FORWARDED = ['token', 'authorization', 'hasleader', 'client-api-version']
+const FORWARDED = ['token', 'authorization', 'v2-authorization', 'hasleader', 'client-api-version']
 
 /** @param rewritings keyed by method path; empty unless clients are confined to a namespace */
 export function forwardingServices(

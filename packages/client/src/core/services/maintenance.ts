@@ -1,4 +1,4 @@
-import { etcdserverpb } from '@etcd-ts/api'
+import { etcdserverpb, etcdts } from '@etcd-ts/api'
 import type { CallOptions, Caller } from '../caller.ts'
 import { responsesTo } from '../server-stream.ts'
 
@@ -50,12 +50,18 @@ export class MaintenanceClient {
       this.#at(endpoint),
       MaintenanceService.Snapshot,
       {},
-      options,
+      { ...options, readsV2: true },
     )) {
       if (isFirst && version !== '') options?.onVersion?.(version)
       isFirst = false
       yield blob
     }
+  }
+
+  /** @internal For continuous backups. With etcd, it fails with the code `Unimplemented`. */
+  v2Changes(request: etcdts.V2ChangesRequestInit, signal: AbortSignal): AsyncGenerator<etcdts.V2ChangesResponse, void, undefined> {
+    const options = { signal, requireLeader: true, readsV2: true }
+    return responsesTo(this.#caller, etcdts.BackupService.V2Changes, request, options)
   }
 
   /** Transfers leadership from the member at `endpoint`, which must be the leader, to the member `targetID`. */

@@ -58,7 +58,7 @@ const { MaintenanceService: Maintenance, WatchService: Watch } = etcdserverpb
 const { LockService: Lock } = v3lockpb
 const { ElectionService: Election } = v3electionpb
 const { HealthService: Health } = healthpb
-const { DiagnosticsService: Diagnostics, MembershipService: Membership } = etcdts
+const { BackupService: Backup, DiagnosticsService: Diagnostics, MembershipService: Membership } = etcdts
 
 // prettier-ignore
 const rows: readonly Columns[] = [
@@ -90,6 +90,7 @@ const rows: readonly Columns[] = [
   [Maintenance.Hash,           'root',      'onArrival', 'denials', 'voters',   'counted',   'other'],
   [Maintenance.HashKV,         'root',      'onArrival', 'denials', 'voters',   'counted',   'other'],
   [Maintenance.Snapshot,       'root',      'onArrival', 'denials', 'learners', 'counted',   'other'],
+  [Backup.V2Changes,           'root',      'onArrival', 'denials', 'current',  'uncounted', 'other'],
   [Maintenance.MoveLeader,     'root',      'onArrival', 'writes',  'voters',   'counted',   'other'],
   [Maintenance.Downgrade,      'root',      'caughtUp',  'writes',  'current',  'counted',   'other'],
 

@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto'
-import { etcdserverpb } from '@etcd-ts/api'
-import type { AuthStore } from '@etcd-ts/auth'
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { Backend, BboltExport } from '@etcd-ts/backend'
+import { holdsV2Data } from '@etcd-ts/data-dir'
 import { Code, GrpcError, type Method, type StreamCall } from '@etcd-ts/grpc'
 import { type Scheduler, endLoan } from '@etcd-ts/platform'
-import type { Requesters } from '../../state-machine/auth/requesters.ts'
 import type { StorageVersion } from '../../consensus/membership/storage-version.ts'
 import { rulesAt } from '../../common/compat/rules.ts'
 import { type ExportParts, measuredExport } from '../../common/metrics/index.ts'
 import type { DiskGuard } from '../../state-machine/quota/disk-guard.ts'
 import { callerGone, statusOf } from './respond.ts'
+import { type BackupAccessParts, checkBackupAccess, v2SectionOf } from './v2-backup.ts'
 import { Slots } from '../../common/slots.ts'
 
 /**
@@ -28,18 +28,17 @@ const SNAPSHOTS_MAX = 4
  */
 const STALL_MS = 30_000
 
-type Dependencies = ExportParts & {
+type Dependencies = ExportParts & BackupAccessParts & {
   readonly backend: Pick<Backend, 'exportBbolt'>
-  readonly authStore: Pick<AuthStore, 'checkRoot'>
-  readonly requesters: Pick<Requesters, 'of'>
   readonly scheduler: Scheduler
   readonly diskGuard: Pick<DiskGuard, 'checkWritable' | 'unlessWaiting'>
   readonly storageVersion: Pick<StorageVersion, 'current'>
+  readonly applier: { readonly replayIndex: number }
   readonly loop: { readonly appliedIndex: number }
 }
 
 /**
- * The Snapshot method: the current state as a bbolt file, in chunks, followed by its SHA-256. Concatenated, the blobs are the
+ * The Snapshot method: the current state as a bbolt file, in chunks, followed by any v2 data and the SHA-256. Concatenated, the blobs are the
  * file that `etcdctl snapshot save` writes. Concurrent writes continue and are not included.
  *
  * The export thread encodes chunks only as they are consumed, so the rests of this loop throttle it as well.
@@ -50,8 +49,8 @@ export function snapshotMethod(parts: Dependencies): Method {
     call.onMessage = () => {
       call.onMessage = undefined
       const gone = callerGone(call)
-      slots
-        .run(() => send(call, gone, slots, parts), gone)
+      checkBackupAccess(call, parts)
+        .then(() => slots.run(() => send(call, gone, slots, parts), gone))
         .catch((error: unknown) => call.end(statusOf(error)))
     }
     call.onHalfClose = () => {
@@ -96,12 +95,22 @@ async function send(call: StreamCall, gone: AbortSignal, slots: Slots, parts: De
         )
     }
   }
+  // Until a restarted member has replayed its log, its v2 store is behind its database.
+  if (loop.appliedIndex < parts.applier.replayIndex) throw new ApiError('notCapable')
+  const { v2 } = parts.cluster
+  // Both capture their state synchronously, so they are of the same log entry.
+  const image = holdsV2Data(v2) ? v2.image() : undefined
   const database = await startExport(parts)
   try {
     // The exported state can be much newer than the one that admitted the stream.
-    parts.authStore.checkRoot(parts.requesters.of(call))
+    await checkBackupAccess(call, parts)
+    const section = image && (await v2SectionOf(image, call, scheduler))
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      yield* database.chunks()
+      yield* section?.chunks ?? []
+    }
     const digest = createHash('sha256')
-    let remainingBytes = database.sizeBytes
+    let remainingBytes = database.sizeBytes + (section?.sizeBytes ?? 0)
     // Reused: a new buffer per chunk would produce as much garbage as the file is large.
     let message = new Uint8Array(0)
     const write = async (blob: Uint8Array): Promise<void> => {
@@ -114,7 +123,7 @@ async function send(call: StreamCall, gone: AbortSignal, slots: Slots, parts: De
       if (!hasRoom) await drained()
     }
     let { appliedIndex } = loop
-    for await (const chunk of database.chunks()) {
+    for await (const chunk of chunks()) {
       if (call.ended) return
       const startedMs = clock.monotonicMs()
       digest.update(chunk)

@@ -1,7 +1,7 @@
 /**
  * Records which names `etcdctl member leave` has told to leave, and which are wanted again. The cluster has to remember that,
  * because the member may lose its files. The records stand beside the membership in the v2 store, which etcd
- * replicates too, and which a recovery keeps, but a snapshot file does not have.
+ * replicates too, and which a recovery keeps, but the restore of a snapshot does not.
  */
 import { createHash } from 'node:crypto'
 import { type etcdserverpb, hexId } from '@etcd-ts/api'

@@ -1,0 +1,82 @@
+import { ApiError } from '@etcd-ts/api'
+import { RpcError } from '@etcd-ts/client'
+import type { V2Changes } from '@etcd-ts/data-dir'
+import { Code } from '@etcd-ts/grpc/call'
+import { TIMER_MS_MAX, systemClock } from '@etcd-ts/platform'
+import type { Keeping } from './keeping.ts'
+import { OtherClusterError, checkCluster } from './one-cluster.ts'
+
+/** Calls are spread over the members, and share their turns with others. This many reach each member in practice. */
+const ATTEMPTS_PER_ENDPOINT = 3
+/** A member keeps 1,000 changes, and sends its whole store to a poll that has missed more. */
+const BUSY_CHANGES = 20
+
+/** Fetches the changes of the v2 store, which no watch reports. Members of etcd cannot supply them. */
+export class V2Poll {
+  /** Whether the store changes so fast that the next poll should not wait. */
+  isBusy = false
+  readonly #keeping: Keeping
+  #isUnimplemented = false
+
+  constructor(keeping: Keeping) {
+    this.#keeping = keeping
+  }
+
+  /**
+   * Returns what the backups lack, if anything.
+   *
+   * @param options `whole` requests the whole store. Default: false
+   * @throws ApiError, RpcError, OtherClusterError
+   */
+  async poll({ whole = false } = {}): Promise<V2Changes | undefined> {
+    const { client, writer, signal } = this.#keeping
+    if (this.#isUnimplemented && writer.v2Index === 0) return undefined
+    let failure: unknown
+    for (let left = ATTEMPTS_PER_ENDPOINT * client.endpoints.length; left > 0; ) {
+      try {
+        const changes = await this.#request(whole)
+        this.isBusy = changes !== undefined && changes.index - changes.afterIndex > BUSY_CHANGES
+        return changes
+      } catch (error) {
+        this.isBusy = false
+        if (signal.aborted || error instanceof OtherClusterError) throw error
+        const isUnimplemented = error instanceof RpcError && error.code === Code.Unimplemented
+        if (!isUnimplemented) failure = error
+        // Other failures may take a timeout each.
+        left -= isUnimplemented ? 1 : ATTEMPTS_PER_ENDPOINT
+      }
+    }
+    if (failure !== undefined) throw failure
+    this.#isUnimplemented = true
+    return undefined
+  }
+
+  /** The timeout applies to each response, because the whole store may take long. */
+  async #request(whole: boolean): Promise<V2Changes | undefined> {
+    const { client, writer, timeoutMs, signal } = this.#keeping
+    const end = new AbortController()
+    const abort = (): void => end.abort()
+    const startTimer = () => systemClock.setTimer(Math.min(timeoutMs, TIMER_MS_MAX), abort)
+    signal.throwIfAborted()
+    signal.addEventListener('abort', abort)
+    let timer = startTimer()
+    const blobs: Uint8Array[] = []
+    let changes: V2Changes | undefined
+    try {
+      const responses = client.maintenance.v2Changes({ afterIndex: writer.v2Index, whole }, end.signal)
+      for await (const { header, afterIndex, index, blob } of responses) {
+        timer.cancel()
+        checkCluster(this.#keeping, header)
+        blobs.push(blob)
+        changes = { afterIndex, index, blobs }
+        timer = startTimer()
+      }
+      return changes
+    } catch (error) {
+      throw end.signal.aborted && !signal.aborted ? new ApiError('contextDeadlineExceeded') : error
+    } finally {
+      timer.cancel()
+      signal.removeEventListener('abort', abort)
+    }
+  }
+}
