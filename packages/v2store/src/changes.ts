@@ -50,7 +50,10 @@ export function replayChangeLines(store: V2Store, lines: Buffer): void {
     if (index <= store.index) continue
     if (!path.startsWith('/0/')) {
       store.skipTo(index - 1)
-      const options = { value: value ?? '', expirationNs: expiration === null ? undefined : BigInt(expiration) }
+      const options = {
+        value: value ?? '',
+        expirationNs: expiration === null ? undefined : BigInt(expiration),
+      }
       if (action === 'set') store.set(path, { ...options, dir: value === null })
       else if (action === 'update') store.update(path, options)
       else store.delete(path, { dir: true, recursive: true })

@@ -167,7 +167,10 @@ void describe('members that restore themselves', { concurrency: 2, skip: !isOurs
       await assemble(servers)
       const skipped = (await put(server, 'later')).header!.revision - revision
       // The second restore follows the clock too, instead of running ahead of it.
-      assert.ok(round === 0 ? skipped > 1e9 && skipped <= 9e13 : skipped > 1000 && skipped < 1e9, String(skipped))
+      assert.ok(
+        round === 0 ? skipped > 1e9 && skipped <= 9e13 : skipped > 1000 && skipped < 1e9,
+        String(skipped),
+      )
     }
   })
 

@@ -61,7 +61,15 @@ void test(`${kills} members are killed while backups are made (seed ${firstSeed}
   for (let i = 0; i < RESTORED; i++) {
     const revision = i === 0 ? newest : random.between(firstRevision, newest)
     const dataDir = `${folder}-restored-${i}`
-    await runWell(utl, 'snapshot', 'restore', folder, `--rev=${revision}`, `--data-dir=${dataDir}`)
+    await runWell(
+      utl,
+      'snapshot',
+      'restore',
+      '--bump-revision=0',
+      folder,
+      `--rev=${revision}`,
+      `--data-dir=${dataDir}`,
+    )
     databases.push(join(dataDir, 'member', 'snap', 'db'))
   }
   for (const path of databases) {

@@ -25,7 +25,7 @@ async function startCluster(t: TestContext, options: ClusterOptions = {}) {
     await cluster.settled()
     await writeFile(file, etcd.maintenance.snapshot())
   }
-  const restore = async (
+  const restoreWith = async (
     { server }: ClusterMember,
     [utl, ...words] = ourUtlCommand(),
     ...flags: string[]
@@ -45,7 +45,10 @@ async function startCluster(t: TestContext, options: ClusterOptions = {}) {
       ...flags,
     ])
   }
-  return { cluster, etcd, save, restore }
+  /** Keeps the history, and with it the ID of the cluster. */
+  const restore = (member: ClusterMember, ...flags: string[]) =>
+    restoreWith(member, undefined, '--bump-revision=0', ...flags)
+  return { cluster, etcd, save, restore, restoreWith }
 }
 
 void test('a member that is restored alone exits at every start, unless its snapshot was empty', async (t) => {
@@ -86,7 +89,7 @@ void test('a restored database is not run with the WAL of the old cluster', asyn
     assert.equal((await server.exit()).code, 1)
     assert.match(server.linesOfThisRun().join(), /is from before the restore/)
     await rm(wal, { recursive: true })
-    await restore(member, undefined, `--wal-dir=${wal}`)
+    await restore(member, `--wal-dir=${wal}`)
     await server.start()
     assert.equal((await etcd.get('a')).version, version)
   }
@@ -98,7 +101,7 @@ void test(
   "members agree that were restored by our tool and by etcd's",
   { skip: skipWithout(real?.etcdutl, 'etcd 3.7') ?? false },
   async (t) => {
-    const { cluster, etcd, save, restore } = await startCluster(t)
+    const { cluster, etcd, save, restoreWith } = await startCluster(t)
     await etcd.put('a', '1')
     await etcd.put('b', '1', { lease: await etcd.lease(600) })
     await etcd.delete('a')
@@ -106,10 +109,33 @@ void test(
     await cluster.kill()
     await Promise.all(
       cluster.members.map((member, i) =>
-        restore(member, i === 0 ? [real!.etcdutl] : undefined, '--bump-revision=1000', '--mark-compacted'),
+        restoreWith(
+          member,
+          i === 0 ? [real!.etcdutl] : undefined,
+          '--bump-revision=1000',
+          '--mark-compacted',
+        ),
       ),
     )
     await cluster.start()
     await cluster.assertEqualHashes()
   },
 )
+
+void test('members that were restored with and without the bump reject each other, until all get the same flags', async (t) => {
+  const { cluster, etcd, save, restore, restoreWith } = await startCluster(t)
+  await etcd.put('a', '1')
+  await save()
+  await cluster.kill()
+  const [odd, ...others] = cluster.members
+  const restoreByDefault = (member: ClusterMember) => restoreWith(member)
+  await Promise.all([restore(odd!), ...others.map(restoreByDefault)])
+  odd!.server.spawn()
+  await Promise.all(others.map(({ server }) => server.start()))
+  await odd!.server.log.waitFor(/cluster ID mismatch.*restore all members again/, { timeoutMs: 60_000 })
+  await odd!.server.kill()
+  await restoreByDefault(odd!)
+  await odd!.server.start()
+  await cluster.settled()
+  assert.ok((await cluster.assertEqualHashes()).compactRevision > 1e9)
+})

@@ -70,6 +70,7 @@ void test(
       ourUtlCommand(),
       'snapshot',
       'restore',
+      '--bump-revision=0',
       old.paths.db,
       '--skip-hash-check',
       `--data-dir=${dataDir}`,

@@ -285,6 +285,7 @@ void suite('etcdctl doctor', { concurrency: 3 }, () => {
         ourUtlCommand(),
         'snapshot',
         'restore',
+        '--bump-revision=0',
         snapshot,
         dataDir,
         '--name=m1',

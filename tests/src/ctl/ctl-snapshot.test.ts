@@ -103,6 +103,7 @@ async function startRestored(
     command,
     'snapshot',
     'restore',
+    '--bump-revision=0',
     snapshot,
     `--data-dir=${server.dataDir}`,
     '--name=m1',

@@ -93,7 +93,15 @@ class World {
    */
   async restore(...flags: readonly string[]): Promise<string> {
     const dataDir = join(makeTempDir(this.#t, 'restored'), 'data')
-    await runWell(utl, 'snapshot', 'restore', this.folder, `--data-dir=${dataDir}`, ...flags)
+    await runWell(
+      utl,
+      'snapshot',
+      'restore',
+      '--bump-revision=0',
+      this.folder,
+      `--data-dir=${dataDir}`,
+      ...flags,
+    )
     return join(dataDir, 'member', 'snap', 'db')
   }
 

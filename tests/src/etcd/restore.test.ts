@@ -30,6 +30,7 @@ for (const [name, program, [utl, ...utlArguments]] of [
       ...utlArguments,
       'snapshot',
       'restore',
+      '--bump-revision=0',
       file,
       `--data-dir=${server.dataDir}`,
       `--name=${server.name}`,

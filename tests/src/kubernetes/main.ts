@@ -99,8 +99,7 @@ async function restore(t: TestContext, file: string, plane: ControlPlane): Promi
   const cluster = await ClusterProcess.create(t, { size: 1, tls: plane.etcdClient })
   const member = cluster.members[0]!
   const identity = member.server.arguments().filter((flag) => IDENTITY_FLAG.test(flag))
-  const bump = ['--bump-revision=1000000000', '--mark-compacted']
-  await run([...ourUtlCommand(), 'snapshot', 'restore', file, ...identity, ...bump])
+  await run([...ourUtlCommand(), 'snapshot', 'restore', file, ...identity])
   await (await Pod.of(t, member, plane)).start()
   return ApiServer.start(t, plane.pki, [member.server.clientUrl])
 }

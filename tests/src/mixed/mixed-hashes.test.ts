@@ -66,7 +66,7 @@ async function restore(scope: Scope, source: ClusterProcess): Promise<ClusterPro
   const common = [`--initial-cluster=${urls}`, `--initial-cluster-token=${cluster.token}`]
   for (const { name, peerUrl, server } of cluster.members) {
     const own = [`--name=${name}`, `--initial-advertise-peer-urls=${peerUrl}`, `--data-dir=${server.dataDir}`]
-    await runWell(ourUtlCommand(), 'snapshot', 'restore', snapshot, ...own, ...common)
+    await runWell(ourUtlCommand(), 'snapshot', 'restore', '--bump-revision=0', snapshot, ...own, ...common)
   }
   await cluster.start()
   return cluster

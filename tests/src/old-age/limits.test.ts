@@ -248,7 +248,7 @@ async function restore(scene: Scene): Promise<void> {
     const flags = restored.members[0]!.server.arguments().filter((flag) =>
       /^--(name|data-dir|initial-(?!cluster-state))/.test(flag),
     )
-    await runWell(ourUtlCommand(), 'snapshot', 'restore', ...source, ...flags)
+    await runWell(ourUtlCommand(), 'snapshot', 'restore', '--bump-revision=0', ...source, ...flags)
     await restored.start()
     await assertHashes(scene, restored.members, revision)
     await restored.kill()

@@ -1,5 +1,5 @@
 // What earlier builds of etcd-ts have stored: formats 1 and 2, without checksums, the latter on hosts with three page sizes,
-// and format 3. record.ts names the builds.
+// and formats 3 and 4. record.ts names the builds.
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -51,6 +51,7 @@ void suite('format 1', { skip }, () => {
       ourUtlCommand(),
       'snapshot',
       'restore',
+      '--bump-revision=0',
       databaseOf(recorded),
       '--skip-hash-check',
       `--data-dir=${dataDir}`,
@@ -108,10 +109,36 @@ void suite('format 3', { skip }, () => {
     const { facts, backupDir } = unpack(t, 'format-3')
     assert.deepEqual(await backupFactsOf(backupDir), facts.backup)
     const dataDir = join(makeTempDir(t), 'data')
-    await runWell(ourUtlCommand(), 'snapshot', 'restore', backupDir, `--data-dir=${dataDir}`)
+    await runWell(
+      ourUtlCommand(),
+      'snapshot',
+      'restore',
+      '--bump-revision=0',
+      backupDir,
+      `--data-dir=${dataDir}`,
+    )
     const restored = await factsOf(t, await ServerProcess.start(t, { dataDir }))
     // The users and the alarm came after the backup.
     for (const fact of ['history', 'hash', 'revision', 'compactRevision', 'leases'] as const)
       assert.deepEqual(restored[fact], facts[fact], fact)
   })
+})
+
+void suite('format 4', { skip }, () => {
+  for (const source of ['snapshot', 'backupDir'] as const)
+    void test(`the v2 keys are restored from its ${source === 'snapshot' ? source : 'continuous backup'}`, async (t) => {
+      const { facts, [source]: path } = unpack(t, 'format-4')
+      const dataDir = join(makeTempDir(t), 'data')
+      await runWell(
+        ourUtlCommand(),
+        'snapshot',
+        'restore',
+        '--bump-revision=0',
+        path,
+        `--data-dir=${dataDir}`,
+      )
+      const server = await ServerProcess.start(t, { dataDir, flags: ['--enable-v2'] })
+      assert.deepEqual(await v2KeysOf(server), facts.v2)
+      assert.deepEqual((await factsOf(t, server)).history, facts.history)
+    })
 })

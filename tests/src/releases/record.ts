@@ -1,7 +1,8 @@
 // Records a member of an etcd release for releases.test.ts: `node record.ts 3.6 PATH-OF-ETCD`. The script
 // tests/releases/record builds the releases, and runs this for each. For our own formats, the path is the `bin/etcd` of a
 // built checkout. `format-1` is etcd-ts at 482e875c, on Node 24. `format-2-4k` and its like are etcd-ts at 34dad2f2, on a host with
-// pages of that size. `format-3` is etcd-ts at 1711570c, with a continuous backup by the etcdctl beside it. Our own recordings
+// pages of that size. `format-3` is etcd-ts at 1711570c, with a continuous backup by the etcdctl beside it. `format-4` is the same at c8d251f0, whose
+// backups have the v2 store. Our own recordings
 // stand for what users have stored, so a new format gets a new one, and none is ever replaced.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
@@ -51,13 +52,13 @@ async function writeKeys(client: Client): Promise<void> {
 /** Writes the keys after the snapshot of a continuous backup, so that they are in its change files. */
 async function writeKeysToBackup(
   scope: Scope,
-  client: Client,
+  write: () => Promise<void>,
   etcdctl: readonly string[],
   directory: string,
 ): Promise<BackupFacts> {
   const backup = new RunningCtl(scope, etcdctl, ['snapshot', 'save', '--every=1h', directory])
   await backup.printed('Snapshot saved at')
-  await writeKeys(client)
+  await write()
   const written = new Date().toISOString()
   await eventually('the last change in the backup', 60_000, async () => {
     return (await backupFactsOf(directory)).time > written || undefined
@@ -125,8 +126,12 @@ async function record(scope: Scope, release: string, path: string): Promise<void
     ...(isCurrent ? [join(dirname(path), 'etcdctl')] : ourCtlCommand()),
     `--endpoints=${server.endpoint}`,
   ]
+  const writeBoth = async (): Promise<void> => {
+    await writeKeys(client)
+    await writeV2Keys(server)
+  }
   const backup = isCurrent
-    ? await writeKeysToBackup(scope, client, etcdctl, join(packed, 'backup'))
+    ? await writeKeysToBackup(scope, writeBoth, etcdctl, join(packed, 'backup'))
     : await writeKeys(client)
   await raiseAlarm(scope, server)
   // That build has neither authentication nor `snapshot save`.

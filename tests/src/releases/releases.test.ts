@@ -33,7 +33,16 @@ void suite('releases of etcd', { skip, concurrency: 2 }, () => {
       const server = await ServerProcess.create(t, { dataDir: join(makeTempDir(t), 'data') })
       const own = ['--name=m1', `--initial-advertise-peer-urls=${server.peerUrl}`]
       const cluster = `--initial-cluster=m1=${server.peerUrl}`
-      await runWell(utl, 'snapshot', 'restore', snapshot, `--data-dir=${server.dataDir}`, ...own, cluster)
+      await runWell(
+        utl,
+        'snapshot',
+        'restore',
+        '--bump-revision=0',
+        snapshot,
+        `--data-dir=${server.dataDir}`,
+        ...own,
+        cluster,
+      )
       await server.start()
       assert.deepEqual(await factsOf(t, server), { ...expected, alarms: [] })
       assert.ok(!existsSync(join(server.dataDir, 'member', 'snap', 'db.etcd')), 'the copy of the snapshot')

@@ -76,6 +76,7 @@ export class Backup {
       ourUtlCommand(),
       'snapshot',
       'restore',
+      '--bump-revision=0',
       this.directory,
       `--rev=${revision}`,
       `--data-dir=${dataDir}`,

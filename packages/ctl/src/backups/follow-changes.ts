@@ -98,7 +98,12 @@ function within<Result>(timeoutMs: number, promise: Promise<Result>): Promise<Re
 }
 
 /** Saves the changes to leases and compactions. @throws OtherClusterError, a file system error */
-async function poll(keeping: Keeping, leases: LeasePoll, compactions: CompactionPoll, v2: V2Poll): Promise<PollOutcome> {
+async function poll(
+  keeping: Keeping,
+  leases: LeasePoll,
+  compactions: CompactionPoll,
+  v2: V2Poll,
+): Promise<PollOutcome> {
   const { clusterId, writer, io, signal } = keeping
   const saved = { clusterId, revision: writer.revision }
   let polled: PolledState

@@ -51,6 +51,7 @@ async function restore(
   const { stderr } = await etcdutlWell(
     'snapshot',
     'restore',
+    '--bump-revision=0',
     ...args,
     `--data-dir=${dataDir}`,
     ...(await bench.restoreFlags()),

@@ -32,7 +32,7 @@ export class V2Poll {
     const { client, writer, signal } = this.#keeping
     if (this.#isUnimplemented && writer.v2Index === 0) return undefined
     let failure: unknown
-    for (let left = ATTEMPTS_PER_ENDPOINT * client.endpoints.length; left > 0; ) {
+    for (let left = ATTEMPTS_PER_ENDPOINT * client.endpoints.length; left > 0;) {
       try {
         const changes = await this.#request(whole)
         this.isBusy = changes !== undefined && changes.index - changes.afterIndex > BUSY_CHANGES

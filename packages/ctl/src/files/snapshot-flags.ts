@@ -60,7 +60,8 @@ export const restoreFlags: readonly FlagSpec[] = [
     name: 'bump-revision',
     type: 'uint',
     newer: true,
-    usage: 'add this amount to the latest revision; 0 keeps the history (default: an automatic bump with --mark-compacted, so that no revision is reused)',
+    usage:
+      'add this amount to the latest revision; 0 keeps the history (default: an automatic bump with --mark-compacted, so that no revision is reused)',
   },
   {
     name: 'mark-compacted',

@@ -54,9 +54,12 @@ export async function restoreFromFile(invocation: Invocation): Promise<void> {
     }
     await withSource(snapshot, flags, options.logger, (source) => restoreSnapshot({ ...options, ...source }))
     if (isAutomatic)
-      options.logger.info('bumped the revision and compacted the history, so that clients notice the restore', {
-        advice: 'to keep the history, restore all members with --bump-revision=0',
-      })
+      options.logger.info(
+        'bumped the revision and compacted the history, so that clients notice the restore',
+        {
+          advice: 'to keep the history, restore all members with --bump-revision=0',
+        },
+      )
     // The clock gives a single member a new ID.
     if (!flags.changed('initial-cluster-token') && !(isAutomatic && members.length === 1))
       options.logger.warn(

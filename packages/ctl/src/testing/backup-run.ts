@@ -426,6 +426,7 @@ class BackupRun {
     const { stderr } = await etcdutlWell(
       'snapshot',
       'restore',
+      '--bump-revision=0',
       this.#folder,
       `--data-dir=${dataDir}`,
       ...this.#restoreFlags,

@@ -271,7 +271,14 @@ class RecoveryRun {
     const { db } = dataPaths(image)
     const dataDir = this.#bench.path('restored')
     const flags = [`--data-dir=${dataDir}`, ...(await this.#bench.restoreFlags())]
-    const { stderr } = await etcdutlWell('snapshot', 'restore', db, '--skip-hash-check', '--bump-revision=0', ...flags)
+    const { stderr } = await etcdutlWell(
+      'snapshot',
+      'restore',
+      db,
+      '--skip-hash-check',
+      '--bump-revision=0',
+      ...flags,
+    )
     const printed = await this.#json<{ hash: number; hashRevision: number }>('hashkv', db)
     const state = await this.#bench.withMember({ dataDir }, async ({ client, endpoint }) => {
       const { hash, header } = await client.maintenance.hashKv(endpoint, 0n)
@@ -370,7 +377,7 @@ class RecoveryRun {
       `${what} makes ${dbSize} bytes, the cluster had at most ${limit}`,
     )
     const state = await stateOf(client)
-    const found = this.#placeOf({ ...state, revision: state.revision - SKIPPED_REVISIONS }, what)
+    const found = this.#placeOf({ ...state, revision: state.revision - bumpIn(stderr) }, what)
     assert.ok(report.mayMissWrites || found >= place, `${claim}, but ${place - found} writes are`)
 
     const joiner = this.#hosts.find(({ name }) => name === report.newCluster.others[0])
@@ -411,4 +418,11 @@ function optionsIn(text: string): MemberOptions {
     flag.endsWith('urls') ? value?.split(',') : (value ?? true),
   ])
   return Object.fromEntries(options) as MemberOptions
+}
+
+/** The amount by which a recovery says that it has raised the revision. */
+function bumpIn(stderr: string): number {
+  const bump = Number(/"bump-amount":(\d+)/.exec(stderr)?.[1])
+  assert.ok(bump >= 1e9, stderr)
+  return bump
 }

@@ -64,7 +64,8 @@ export function rollForward(snapshot: BackupFile, chain: ChangeChain, target: Re
     if (isLater) continue
     revision = Math.min(record.revision, wanted)
     hasChanges ||=
-      revision > snapshot.revision || findRow(record, ({ bucket }) => bucket === 'lease' || bucket === 'compaction') !== undefined
+      revision > snapshot.revision ||
+      findRow(record, ({ bucket }) => bucket === 'lease' || bucket === 'compaction') !== undefined
   }
   const { faults } = chain
   let isTarget = !chain.isBroken

@@ -182,7 +182,8 @@ interface Start {
 async function startOf(options: RestoreOptions, { old, bump }: Revisions): Promise<Start> {
   const { members, firstRevision, v2Store, replacedIds = [], logger } = options
   const store = await oldV2Store(options)
-  if (holdsV2Data(store)) logger.info('restoring the v2 keys, users and roles; etcd 3.6 and later cannot start on them', {})
+  if (holdsV2Data(store))
+    logger.info('restoring the v2 keys, users and roles; etcd 3.6 and later cannot start on them', {})
   const isLikeEtcd = firstRevision === undefined && store.index === 0
   if (bump > 0 && !isLikeEtcd) {
     // A snapshot of an empty store has no index. After an earlier restore, that was close to the revision.

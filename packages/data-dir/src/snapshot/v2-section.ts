@@ -46,7 +46,10 @@ interface Section {
   readonly jsonBytes: number
 }
 
-function withSection<Result>(path: string, read: (file: DiskFile, section: Section) => Result): Result | undefined {
+function withSection<Result>(
+  path: string,
+  read: (file: DiskFile, section: Section) => Result,
+): Result | undefined {
   const file = systemDisk.open(path, 'read')
   try {
     if (!isBbolt(file)) return undefined
@@ -55,7 +58,8 @@ function withSection<Result>(path: string, read: (file: DiskFile, section: Secti
     file.readAt(head, at)
     if (!head.subarray(0, MAGIC.length).equals(MAGIC)) return undefined
     const [jsonAt, jsonBytes] = [at + HEAD_BYTES, Number(head.readBigUInt64LE(16))]
-    if (jsonAt + jsonBytes > file.size()) throw new Error(`${path} is truncated: it lacks part of its v2 store`)
+    if (jsonAt + jsonBytes > file.size())
+      throw new Error(`${path} is truncated: it lacks part of its v2 store`)
     return read(file, { index: Number(head.readBigUInt64LE(8)), jsonAt, jsonBytes })
   } finally {
     file.close()

@@ -59,7 +59,10 @@ export class MaintenanceClient {
   }
 
   /** @internal For continuous backups. With etcd, it fails with the code `Unimplemented`. */
-  v2Changes(request: etcdts.V2ChangesRequestInit, signal: AbortSignal): AsyncGenerator<etcdts.V2ChangesResponse, void, undefined> {
+  v2Changes(
+    request: etcdts.V2ChangesRequestInit,
+    signal: AbortSignal,
+  ): AsyncGenerator<etcdts.V2ChangesResponse, void, undefined> {
     const options = { signal, requireLeader: true, readsV2: true }
     return responsesTo(this.#caller, etcdts.BackupService.V2Changes, request, options)
   }

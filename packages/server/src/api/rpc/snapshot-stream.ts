@@ -28,14 +28,15 @@ const SNAPSHOTS_MAX = 4
  */
 const STALL_MS = 30_000
 
-type Dependencies = ExportParts & BackupAccessParts & {
-  readonly backend: Pick<Backend, 'exportBbolt'>
-  readonly scheduler: Scheduler
-  readonly diskGuard: Pick<DiskGuard, 'checkWritable' | 'unlessWaiting'>
-  readonly storageVersion: Pick<StorageVersion, 'current'>
-  readonly applier: { readonly replayIndex: number }
-  readonly loop: { readonly appliedIndex: number }
-}
+type Dependencies = ExportParts &
+  BackupAccessParts & {
+    readonly backend: Pick<Backend, 'exportBbolt'>
+    readonly scheduler: Scheduler
+    readonly diskGuard: Pick<DiskGuard, 'checkWritable' | 'unlessWaiting'>
+    readonly storageVersion: Pick<StorageVersion, 'current'>
+    readonly applier: { readonly replayIndex: number }
+    readonly loop: { readonly appliedIndex: number }
+  }
 
 /**
  * The Snapshot method: the current state as a bbolt file, in chunks, followed by any v2 data and the SHA-256. Concatenated, the blobs are the

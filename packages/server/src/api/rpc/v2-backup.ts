@@ -54,7 +54,11 @@ export interface V2Section {
 }
 
 /** Encodes the store twice, to measure it and to send it, so that it is never in memory as a whole. */
-export async function v2SectionOf(image: V2Image, call: CallContext, scheduler: Scheduler): Promise<V2Section> {
+export async function v2SectionOf(
+  image: V2Image,
+  call: CallContext,
+  scheduler: Scheduler,
+): Promise<V2Section> {
   let jsonBytes = 0
   for await (const { length } of blobsOf(image.chunks(), call, scheduler)) jsonBytes += length
   const { head, padding } = frameV2Section(image.index, jsonBytes)
@@ -82,7 +86,7 @@ async function* blobsOf(
     }
     return Buffer.from(text)
   }
-  for (let bytes; (bytes = await scheduler.run(next(), onBehalfOf(call))).length > 0; )
+  for (let bytes; (bytes = await scheduler.run(next(), onBehalfOf(call))).length > 0;)
     for (let at = 0; at < bytes.length; at += 2 * BLOB_BYTES) yield bytes.subarray(at, at + 2 * BLOB_BYTES)
 }
 
