@@ -25,7 +25,7 @@ interface Break {
 }
 
 /**
- * Runs a continuous backup until `signal` aborts: periodic snapshots, and every change as it happens. It uses only
+ * Runs a continuous backup until `signal` aborts: periodic snapshots, and every change as it happens. It needs only
  * etcd's standard API, and resumes where an earlier run stopped.
  *
  * If the cluster is restored or replaced while it runs, the backups of the old history are moved to a subdirectory.
