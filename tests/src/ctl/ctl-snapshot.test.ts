@@ -103,7 +103,6 @@ async function startRestored(
     command,
     'snapshot',
     'restore',
-    '--bump-revision=0',
     snapshot,
     `--data-dir=${server.dataDir}`,
     '--name=m1',
@@ -145,7 +144,11 @@ for (const { title, source, saves, restores, target } of [
     if (findProgram('etcdctl') !== undefined)
       assert.deepEqual(await statusOf(snapshot), await statusOf(snapshot, realCtl))
 
-    const restored = clientOf(t, await startRestored(t, { snapshot, command: restores, program: target }))
+    const flags = restores === realCtl ? [] : ['--bump-revision=0']
+    const restored = clientOf(
+      t,
+      await startRestored(t, { snapshot, command: restores, program: target, flags }),
+    )
     assert.equal(await hashAt(restored, revision), await hashAt(client, revision))
     const put = await restored.call(KVService.Put, { key: Buffer.from('new'), value: Buffer.from('1') })
     assert.equal(put.header?.revision, revision + 1)

@@ -1,6 +1,6 @@
 /** Every kind of backup keeps the v2 store, and no restore gives an old revision or v2 index to a new change. */
 import assert from 'node:assert/strict'
-import { copyFileSync, readFileSync, readdirSync, truncateSync } from 'node:fs'
+import { copyFileSync, readFileSync, readdirSync, rmSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import {
@@ -220,6 +220,24 @@ void test('a continuous backup restores the v2 keys of a time, a revision and th
   await saved()
   await backup.end('SIGTERM')
   await assertRestores(await keysOf(server))
+})
+
+void test('a continuous backup notices a restore that has changed only the v2 store', async (t) => {
+  const folder = makeTempDir(t)
+  const [file, backups, dataDir] = [join(folder, 'empty.db'), join(folder, 'backups'), join(folder, 'data')]
+  await runWell(ctlOf(await ServerProcess.start(t)), 'snapshot', 'save', file)
+  const restore = () =>
+    runWell(utl, 'snapshot', 'restore', file, '--bump-revision=0', `--data-dir=${dataDir}`)
+  await restore()
+  const server = await ServerProcess.start(t, { dataDir })
+  for (let i = 0; i < 10; i++) await v2(server, 'PUT', 'keys/color?value=blue')
+  const backup = new RunningCtl(t, ctlOf(server), ['snapshot', 'save', '--every=1h', backups])
+  await backup.printed('Snapshot saved at')
+  await server.stop()
+  rmSync(dataDir, { recursive: true })
+  await restore()
+  await server.start()
+  await eventually('a new history', 60_000, () => backup.stderr.includes('a new history starts') || undefined)
 })
 
 for (const release of ['3.5', '3.6', '3.7'] as const) {

@@ -10,6 +10,7 @@ import { type History, compareHistory, contradicts } from './compare-history.ts'
 import { followCluster } from './follow-changes.ts'
 import { type KeepOptions, RETRY_MS, newest, watchAfter, retryWhileFull } from './keeping.ts'
 import { OtherClusterError, severalClusters, untilOneCluster } from './one-cluster.ts'
+import { V2WentBackError } from './v2-poll.ts'
 
 interface Start extends Position {
   /** Whether the backups can restore that revision. */
@@ -136,6 +137,7 @@ async function keepDuringWatch(backups: Backups, start: Start, options: KeepOpti
       return saved()
     } catch (error) {
       if (error instanceof CompactedError) return { history: 'compacted', saved: saved() }
+      if (error instanceof V2WentBackError) return { history: 'different', saved: saved() }
       if (error instanceof OtherClusterError) return { history: 'doubtful', saved: saved() }
       throw error
     } finally {

@@ -11,6 +11,9 @@ const ATTEMPTS_PER_ENDPOINT = 3
 /** A member keeps 1,000 changes, and sends its whole store to a poll that has missed more. */
 const BUSY_CHANGES = 20
 
+/** The v2 store is behind the backups, so the cluster has been restored, even if its v3 data does not show that. */
+export class V2WentBackError extends OtherClusterError {}
+
 /** Fetches the changes of the v2 store, which no watch reports. Members of etcd cannot supply them. */
 export class V2Poll {
   /** Whether the store changes so fast that the next poll should not wait. */
@@ -60,13 +63,15 @@ export class V2Poll {
     signal.throwIfAborted()
     signal.addEventListener('abort', abort)
     let timer = startTimer()
+    const saved = writer.v2Index
     const blobs: Uint8Array[] = []
     let changes: V2Changes | undefined
     try {
-      const responses = client.maintenance.v2Changes({ afterIndex: writer.v2Index, whole }, end.signal)
+      const responses = client.maintenance.v2Changes({ afterIndex: saved, whole }, end.signal)
       for await (const { header, afterIndex, index, blob } of responses) {
         timer.cancel()
         checkCluster(this.#keeping, header)
+        if (index < saved) throw new V2WentBackError()
         blobs.push(blob)
         changes = { afterIndex, index, blobs }
         timer = startTimer()

@@ -63,7 +63,7 @@ export async function restoreFromFile(invocation: Invocation): Promise<void> {
     // The clock gives a single member a new ID.
     if (!flags.changed('initial-cluster-token') && !(isAutomatic && members.length === 1))
       options.logger.warn(
-        'the cluster may have its old ID with a lower term, which clients such as Patroni reject as stale',
+        'the cluster may have an earlier ID with a lower term, which clients such as Patroni reject as stale, and the revisions of an earlier restore',
         { advice: 'restore all members with one new --initial-cluster-token, or restart those clients' },
       )
   } catch (error) {
