@@ -97,7 +97,8 @@ procedure(
     const client = clientOf(t, servers[0]!)
     const { header } = await client.call(KVService.Range, { key: pair.key })
     assert.notEqual(hexOfId(header!.clusterId), id)
-    assert.equal(header!.revision, 1_000_000_002)
+    // The bump is the multiple of a billion that the manual's token gives.
+    assert.equal(header!.revision, 44_000_000_002)
     await assert.rejects(client.call(KVService.Range, { key: pair.key, revision: 2n }), /compacted/)
   },
 )

@@ -21,7 +21,7 @@ import { createMetrics } from '../../common/metrics/index.ts'
 import type { ProposedRequest, Proposer } from '../../consensus/raft/proposer.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import { clusterService } from './cluster.ts'
-import type { V2AuthStore } from '../v2/auth/auth-store.ts'
+import type { V2Users } from './v2-backup.ts'
 import { maintenanceService } from './maintenance.ts'
 import { failingBarrier } from '../../common/log/testing/failing-barrier.ts'
 
@@ -93,7 +93,7 @@ function services(cluster: Cluster): Map<string, Method> {
     },
     storageVersion: { current: '3.5.0' },
     alarms: notAsked as Alarms,
-    v2Users: notAsked as V2AuthStore,
+    v2Users: notAsked as V2Users,
     applier: { replayIndex: 0 },
     defragmenter: { defragment: () => assert.fail('nothing is to be defragmented') },
     scheduler: notAsked as Scheduler,

@@ -25,12 +25,12 @@ import { type HeaderSource, fullHeader } from './header.ts'
 import { callerGone, unaryAsync } from './respond.ts'
 import { Slots } from '../../common/slots.ts'
 import { snapshotMethod } from './snapshot-stream.ts'
-import type { BackupAccessParts } from './v2-backup.ts'
+import type { BackupAccessParts, V2Users } from './v2-backup.ts'
 import type { SelfHealingState } from '../self-healing-state.ts'
 
 export interface MaintenanceParts extends HeaderSource {
   readonly config: Pick<ServerConfig, 'quotaBackendBytes'> & BackupAccessParts['config']
-  readonly v2Users: BackupAccessParts['v2Users']
+  readonly v2Users: V2Users
   readonly cluster: Cluster
   readonly loop: RaftLoop
   readonly proposer: Proposer

@@ -1,6 +1,6 @@
 /** The v2 store's part in snapshots and continuous backups. */
 import { etcdts } from '@etcd-ts/api'
-import { type AuthStore, ROOT } from '@etcd-ts/auth'
+import { type AuthStore, type Passwords, ROOT } from '@etcd-ts/auth'
 import { frameV2Section, holdsV2Data } from '@etcd-ts/data-dir'
 import { type CallContext, Code, GrpcError, type Method, type StreamCall } from '@etcd-ts/grpc'
 import type { Scheduler, Task } from '@etcd-ts/platform'
@@ -10,7 +10,6 @@ import type { Cluster } from '../../consensus/membership/cluster.ts'
 import { commonNameOf } from '../../state-machine/auth/common-name.ts'
 import { parseBasic } from '../../state-machine/auth/http-requester.ts'
 import type { Requesters } from '../../state-machine/auth/requesters.ts'
-import type { V2AuthStore } from '../v2/auth/auth-store.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
 import { callerGone, onBehalfOf, statusOf } from './respond.ts'
@@ -20,10 +19,17 @@ const BLOB_BYTES = 64 * 1024
 const NEEDS_V2_ROOT =
   'etcdserver: permission denied: a backup includes the v2 keys, which v2 authentication protects; pass the name and password of a v2 user with the role root (etcdctl --user), or enable v3 authentication'
 
+/** The users of the v2 API. */
+export interface V2Users {
+  readonly isEnabled: boolean
+  readonly passwords: Pick<Passwords, 'check'>
+  user(name: string): { readonly passwordHash: string; readonly roles: readonly string[] | null } | undefined
+}
+
 export interface BackupAccessParts {
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
   readonly requesters: Pick<Requesters, 'of'>
-  readonly v2Users: Pick<V2AuthStore, 'isEnabled' | 'user' | 'passwords'>
+  readonly v2Users: V2Users
   readonly cluster: Pick<Cluster, 'v2'>
   readonly config: { readonly clientTls: Pick<ServerConfig['clientTls'], 'clientCertAuth'> }
 }
