@@ -58,7 +58,8 @@ const { MaintenanceService: Maintenance, WatchService: Watch } = etcdserverpb
 const { LockService: Lock } = v3lockpb
 const { ElectionService: Election } = v3electionpb
 const { HealthService: Health } = healthpb
-const { DiagnosticsService: Diagnostics, LeasesService: Leases, MembershipService: Membership } = etcdts
+const { BackupService: Backup, DiagnosticsService: Diagnostics } = etcdts
+const { LeasesService: Leases, MembershipService: Membership } = etcdts
 
 // prettier-ignore
 const rows: readonly Columns[] = [
@@ -91,6 +92,7 @@ const rows: readonly Columns[] = [
   [Maintenance.Hash,           'root',      'onArrival', 'denials', 'voters',   'counted',   'other'],
   [Maintenance.HashKV,         'root',      'onArrival', 'denials', 'voters',   'counted',   'other'],
   [Maintenance.Snapshot,       'root',      'onArrival', 'denials', 'learners', 'counted',   'other'],
+  [Backup.V2Changes,           'root',      'onArrival', 'denials', 'current',  'uncounted', 'other'],
   [Maintenance.MoveLeader,     'root',      'onArrival', 'writes',  'voters',   'counted',   'other'],
   [Maintenance.Downgrade,      'root',      'caughtUp',  'writes',  'current',  'counted',   'other'],
 
