@@ -122,7 +122,7 @@ async function answer(store: MvccStore, call: KvCall): Promise<KvAnswer> {
       case 'range': {
         const range = etcdserverpb.RangeRequest.decode(request)
         checkRange(range)
-        return answerOf(call, store.expectsColdRows() ? await readOrWait(store, range) : store.range(range))
+        return answerOf(call, store.tryDivertRead() ? await readOrWait(store, range) : store.range(range))
       }
       case 'put': {
         const put = etcdserverpb.PutRequest.decode(request)

@@ -24,7 +24,7 @@ import {
   type ManyChangesListener,
   type PartsListener,
 } from './read/changes.ts'
-import { type PastChange, readFewChanges } from './read/few-changes.ts'
+import { type FewChanges, type PastChange, readFewChanges } from './read/few-changes.ts'
 import { type MovingPin, type Pin, RevisionPins, untilAborted } from './read/pins.ts'
 import {
   type PairSink,
@@ -51,7 +51,6 @@ import type {
   RangeResult,
   TxnResult,
 } from './results.ts'
-import { ColdRows, PREFETCH_ROWS } from './rows/cold-rows.ts'
 import { KeyValueReader } from './rows/key-value.ts'
 import type { PackedPairs } from './rows/packed-pairs.ts'
 import { RowCache } from './rows/row-cache.ts'
@@ -183,7 +182,7 @@ export class MvccStore {
   }
 
   #adopt(index: KeyIndex, restored: Restored): void {
-    this.#rows = new Rows(this.#backend, index, new ColdRows(this.#options), {
+    this.#rows = new Rows(this.#options, index, {
       bytes: restored.bytes,
       sizes: restored.sizes,
       verified: restored.verified,
@@ -322,9 +321,14 @@ export class MvccStore {
     return isLarge(this.#rows.index, range, this.#limits)
   }
 
-  /** Whether reads have lately waited for the disk, so that even a small one may have to be a task. */
-  expectsColdRows(): boolean {
-    return this.#rows.cold.takeCredit()
+  /** Whether reads have lately waited for the disk. */
+  get areColdRowsLikely(): boolean {
+    return this.#rows.cold.areLikely
+  }
+
+  /** Whether even a small read must be a task, because it may meet cold rows. Each time that it is true brings the end of that closer. */
+  tryDivertRead(): boolean {
+    return this.#rows.cold.tryDivertRead()
   }
 
   /** @returns undefined unless the range starts with cold rows. Otherwise a task that prefetches a few MiB of it, and never throws */
@@ -467,7 +471,7 @@ export class MvccStore {
     const range = rangeAt(singleKey(keyOf(prevKv)), revision - 1)
     const rows = this.#rows
     function* read(): Task<Uint8Array | undefined> {
-      yield rows.prefetchKey(range.key, revision - 1)
+      yield rows.waitForKey(range.key, revision - 1)
       return readPair(range.key, revision - 1, rows)
     }
     return this.#defer({
@@ -608,12 +612,12 @@ export class MvccStore {
     return since < this.retainedRevision || hasChanged(this.#rows.index, range, since)
   }
 
-  /** Returns all changes of a range from revision `from` on, or undefined if that takes `readChanges`. After a wait, try again. */
+  /** Returns all changes of a range from revision `from` on, or undefined if that takes `readChanges`. */
   readFewChanges(
     range: KeyRange,
     from: number,
     limits: Omit<ChangeLimits, 'rowsMax'>,
-  ): PastChange[] | Wait | undefined {
+  ): FewChanges | undefined {
     const to = this.#revision
     // A compaction may remove some rows of its own revision, and updates the index separately.
     if (from <= this.compactedRevision || this.readableUntil(from) < to) return undefined
@@ -655,14 +659,11 @@ export class MvccStore {
   }
 
   /** @returns undefined unless the `pairBefore` of `changes[at]` is cold. The prefetch covers the next changes too */
-  prefetchPairsBefore(changes: readonly PastChange[], at: number): Wait | undefined {
+  waitForPairBefore(changes: readonly PastChange[], at: number): Wait | undefined {
     const rows = this.#rows
-    if (!rows.cold.areLikely) return undefined
-    return rows.prefetchKey(keyOf(changes[at]!.kv), changes[at]!.revision - 1, () =>
-      changes
-        .slice(at + 1, at + PREFETCH_ROWS)
-        .flatMap(({ kv, revision }) => rows.placeOf(keyOf(kv), revision - 1) ?? []),
-    )
+    if (!rows.cold.areLikely) return undefined // saves a list for each event
+    const rowBefore = (i: number) => rows.placeOf(keyOf(changes[i]!.kv), changes[i]!.revision - 1)
+    return rows.cold.waitFor({ length: changes.length, at: rowBefore }, at)
   }
 
   /** Stops all background work. An unfinished compaction resumes when the store is reopened. */

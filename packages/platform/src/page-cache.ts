@@ -12,6 +12,25 @@ export function diskReads(): number {
   return majorPageFault + fsRead
 }
 
+/** Tells whether the process has read from a disk between two calls. A slow read alone does not prove that. */
+export class DiskReadDetector {
+  readonly #count: () => number
+  #seen: number
+
+  /** @param count see `diskReads` */
+  constructor(count: () => number = diskReads) {
+    this.#count = count
+    this.#seen = count()
+  }
+
+  /** Whether any thread has read from a disk since the last call, or since the construction. */
+  poll(): boolean {
+    const before = this.#seen
+    this.#seen = this.#count()
+    return this.#seen !== before
+  }
+}
+
 export function canReadAhead(): boolean {
   return takesAdvice
 }

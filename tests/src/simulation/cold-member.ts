@@ -90,7 +90,7 @@ export class ColdMember {
   /** Reads other keys, after which the member checks whether rows are cold. */
   async noticeColdRows(): Promise<void> {
     await this.call(Range, { key: toBytes('other'), rangeEnd: toBytes('p') })
-    assert.ok(this.node.parts.store.expectsColdRows())
+    assert.ok(this.node.parts.store.areColdRowsLikely)
     this.cache.blockingReads = this.cache.prefetches = this.node.process!.blockedMsMax = 0
   }
 

@@ -2,7 +2,7 @@
  * Estimates how densely a table's leaves are filled. LMDB merges a leaf with its neighbor only when it is less than a
  * quarter full, so after a compaction most of the reclaimable space can be inside pages that are still in use.
  */
-import { diskReads } from '@etcd-ts/platform'
+import { DiskReadDetector } from '@etcd-ts/platform'
 import type { Bucket } from '../buckets.ts'
 import { Branch } from './leaves.ts'
 import {
@@ -86,7 +86,8 @@ function sampleOf(pages: PageFile, table: PagedTable): Sample[] {
 function* readingAhead(pages: PageFile, samples: readonly Sample[]): Generator<Sample> {
   const { pageSize } = pages
   let next = 0
-  for (const before = diskReads(); next < samples.length && diskReads() === before;) yield samples[next++]!
+  for (const detector = new DiskReadDetector(); next < samples.length && !detector.poll();)
+    yield samples[next++]!
   const rest = samples.slice(next)
   for (const { page } of rest) pages.readAhead([page * pageSize, (page + 1) * pageSize])
   yield* rest

@@ -1,5 +1,5 @@
 /** Keeps the disk busy with what a scan reads next. The pages of an aged file are scattered, so it would wait for one at a time. */
-import { diskReads } from '@etcd-ts/platform'
+import { DiskReadDetector } from '@etcd-ts/platform'
 import type { KnownChecksum } from '../backend.ts'
 import type { Leaves } from './leaves.ts'
 import {
@@ -24,13 +24,11 @@ const NEEDED_SHARE_MIN = 0.6
 const PLANNED_MAX = 16_384
 
 /** These belong to the thread, because each commit gives a scan a new cursor. */
-let seenReads = 0
+const detector = new DiskReadDetector()
 let quietChecks = 0
 
 function isReadingFromDisk(): boolean {
-  const reads = diskReads()
-  quietChecks = reads === seenReads ? quietChecks + 1 : 0
-  seenReads = reads
+  quietChecks = detector.poll() ? 0 : quietChecks + 1
   return quietChecks < QUIET_CHECKS_MAX
 }
 

@@ -108,9 +108,7 @@ export class Pacer {
       // A hash can take seconds. Making up for all of them afterwards would stop the writes for as long.
       if (options.mutex.excludes(this)) this.#coveredSteps = options.putSteps()
       else {
-        options.cold.startRead()
-        this.#job!.step()
-        options.cold.endRead()
+        options.cold.timed(() => this.#job!.step())
         yield options.cold.pause()
       }
     }

@@ -1,6 +1,6 @@
 import { type Task, latin1 } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
-import { PREFETCH_ROWS, type RowPlace } from '../rows/cold-rows.ts'
+import { PREFETCH_ROWS, type RowList } from '../rows/cold-rows.ts'
 import { KeyValueReader, deletedKeyValue } from '../rows/key-value.ts'
 import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
 import type { Rows } from '../rows/rows.ts'
@@ -65,22 +65,21 @@ export class ChangeReading {
 
   /** Reads the revisions `from` to `to` in order. @returns the revision to continue from */
   *read(from: number, to: number, rowsPerStep: number): Task<number> {
-    const { backend, cold } = this.#rows
+    const { cold } = this.#rows
+    const upcoming = this.#upcomingRows(to)
     const end = revisionKey(to + 1)
     this.#nextMain = from
     for (let start: Uint8Array | undefined = revisionKey(from); start !== undefined;) {
       const first: Uint8Array = start
       let rows = 0
       start = undefined
-      if (this.#isNextCold(to)) yield cold.prefetch(() => this.#nextRows(to))
-      cold.startRead()
-      backend.scan('key', first, end, (key, value) => {
-        cold.endRead()
+      const wait = cold.waitFor(upcoming, 0)
+      if (wait !== undefined) yield wait
+      cold.scan(first, end, (key, value) => {
         if (rows++ >= rowsPerStep) start = new Uint8Array(key)
         if (start !== undefined || !this.#add(key, value)) return false
         // A scan reads a row before it visits it, so it must stop at the one before.
-        if (this.#isNextCold(to)) start = Uint8Array.of(...key, 0)
-        cold.startRead()
+        if (cold.waitFor(upcoming, 0) !== undefined) start = Uint8Array.of(...key, 0)
         return start === undefined
       })
       if (start === undefined && !this.#isFull && from <= to) this.#checkNext(to + 1, 0)
@@ -100,20 +99,20 @@ export class ChangeReading {
     return to + 1
   }
 
-  #isNextCold(to: number): boolean {
-    const { sizes, cold } = this.#rows
-    return (
-      this.#nextMain >= sizes.knownFrom && this.#nextMain <= to && cold.has(this.#nextMain, this.#nextSub)
-    )
-  }
-
-  #nextRows(to: number): RowPlace[] {
-    const rows: RowPlace[] = []
-    for (let main = this.#nextMain, sub = this.#nextSub; main <= to && rows.length < PREFETCH_ROWS;) {
-      rows.push({ main, sub })
-      if (++sub >= this.#rows.sizes.rowsOf(main)) [main, sub] = [main + 1, 0]
+  /** The rows from the next one on, wherever the scan is, up to revision `to`. */
+  #upcomingRows(to: number): RowList {
+    const { sizes } = this.#rows
+    return {
+      length: PREFETCH_ROWS,
+      at: (position) => {
+        let main = this.#nextMain
+        let sub = this.#nextSub
+        if (main < sizes.knownFrom) return undefined
+        for (let i = 0; i < position && main <= to; i++)
+          if (++sub >= sizes.rowsOf(main)) [main, sub] = [main + 1, 0]
+        return main <= to ? { main, sub } : undefined
+      },
     }
-    return rows
   }
 
   /** Verifies that the scan has skipped no row. A lost or misdirected write leaves only valid checksums behind. */

@@ -1,7 +1,7 @@
 /** Prefetches the start of a range before it is read. A call can then wait for the disk without holding memory for its response. */
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { Task } from '@etcd-ts/platform'
-import { type KeyRow, rowsFrom } from '../rows/cold-rows.ts'
+import type { KeyRow } from '../rows/cold-rows.ts'
 import type { Rows } from '../rows/rows.ts'
 import { hasFilter, isInKeyOrder, limitOf } from './range.ts'
 
@@ -13,14 +13,13 @@ const BYTES_MAX = 4 * 1024 * 1024
 /** Whether one of the first few rows of a range is cold. */
 export function startsCold(request: etcdserverpb.RangeRequest, rows: Rows, current: number): boolean {
   const first = rows.cold.areLikely ? firstRows(request, rows, current, SAMPLED_ROWS) : []
-  return first.some(({ id, main, sub }) => rows.isCold(id, main, sub))
+  return first.some((_, i) => rows.cold.waitFor(first, i) !== undefined)
 }
 
 /** It needs no pin: after its first step, it uses only the places of the rows, which may be gone. */
 export function* prefetchRange(request: etcdserverpb.RangeRequest, rows: Rows, current: number): Task<void> {
-  const first = firstRows(request, rows, current, ROWS_MAX)
-  for (const [i, { main, sub }] of first.entries())
-    yield rows.cold.has(main, sub) ? rows.cold.prefetch(() => first.slice(i)) : undefined
+  const first = firstRows(request, rows, current, ROWS_MAX).map(({ main, sub }) => ({ main, sub }))
+  for (let i = 0; i < first.length; i++) yield rows.cold.waitFor(first, i)
 }
 
 /** Returns none if it takes the whole range to tell which rows are read. */
@@ -43,7 +42,7 @@ function firstRows(
   ) {
     if (rangeEnd.length > 0) from = index.collectPart(from, rangeEnd, at, count)
     else from = void index.collectKey(key, at, 1)
-    found.push(...rowsFrom(index.ids, index.mains, index.subs, 0))
+    found.push(...index.ids.map((id, i) => ({ id, main: index.mains[i]!, sub: index.subs[i]! })))
   }
   let bytes = 0
   return found

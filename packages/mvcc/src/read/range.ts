@@ -2,7 +2,7 @@ import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { BYTES_PER_ROW, type Borrowed, ROWS_PER_STEP, SortedRuns, type Task } from '@etcd-ts/platform'
 import type { Pairs, RangeResult } from '../results.ts'
 import type { KeyRange } from '../index/leaf-ranges.ts'
-import { PREFETCH_ROWS, rowsFrom } from '../rows/cold-rows.ts'
+import { collectedRows } from '../rows/cold-rows.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import { KVS_TAG, PREV_KVS_TAG, PackedPairs } from '../rows/packed-pairs.ts'
 import { CACHED_RANGE_ROWS_MAX, type Rows } from '../rows/rows.ts'
@@ -91,8 +91,9 @@ function takeSmallRange(
     const id = index.find(key)
     if (id === 0 || !index.findLiveAt(id, main)) return NO_KEY
     if (request.countOnly) return ONE_KEY
-    if (rows.isCold(id, index.main, index.sub)) return undefined
-    take(id, index.main, index.sub)
+    const row = { id, main: index.main, sub: index.sub }
+    if (rows.cold.waitFor([row], 0) !== undefined) return undefined
+    take(id, row.main, row.sub)
     return ONE_KEY
   }
   if (!isInKeyOrder(request) || hasFilter(request)) return takeSifted(request, rows, main, rowsMax, take)
@@ -103,8 +104,9 @@ function takeSmallRange(
   let bytes = rowsMax * BYTES_PER_ROW
   for (let i = 0; i < ids.length; i++) bytes -= index.rowLengthAt(ids[i]!, main)
   if (bytes < 0) return undefined
+  const collected = collectedRows(index)
   for (let i = 0; i < ids.length; i++) {
-    if (rows.isCold(ids[i]!, mains[i]!, subs[i]!)) return undefined
+    if (rows.cold.waitFor(collected, i) !== undefined) return undefined
     take(ids[i]!, mains[i]!, subs[i]!)
   }
   return { count, more: count > limit && !request.countOnly }
@@ -232,6 +234,7 @@ export function* readInSteps(
   const bytesPerRow = STEP_BYTES / rowsPerStep
   const passes = filterOf(request, rows)
   const sorting = isInKeyOrder(request) ? undefined : new Sorting(request, rows, limit)
+  const readsOnlyTaken = sorting === undefined && !needsGeneration(request)
   let unread = keysToRead(request, limit)
   let count = 0
   let passed = 0
@@ -247,14 +250,12 @@ export function* readInSteps(
         ? index.collectKey(from, main, unread)
         : index.collect(from, next ?? rangeEnd, main, unread)
     const { ids, mains, subs } = index
+    const read = collectedRows(index, isRead)
     unread -= ids.length
     for (let i = 0; i < ids.length; i++) {
       const id = ids[i]!
-      if (rows.cold.areLikely && isRead(id, mains[i]!, subs[i]!) && rows.isCold(id, mains[i]!, subs[i]!)) {
-        const upcoming = rowsFrom(ids, mains, subs, i).filter((row) => isRead(row.id, row.main, row.sub))
-        const isLimited = sorting === undefined && !needsGeneration(request)
-        yield rows.cold.prefetch(() => upcoming.slice(0, isLimited ? limit - passed : Infinity))
-      }
+      const wait = rows.cold.waitFor(read, i, readsOnlyTaken ? limit - passed : Infinity)
+      if (wait !== undefined) yield wait
       if (!passes(id, mains[i]!, subs[i]!)) continue
       passed++
       if (sorting !== undefined) bytes += sorting.consider(id, mains[i]!, subs[i]!)
@@ -271,8 +272,8 @@ export function* readInSteps(
     const sorted = yield* sorting.sorted()
     for (let i = 0; i < sorted.length; i++) {
       const { id, main: at, sub } = sorted[i]!
-      if (takesRows && rows.isCold(id, at, sub))
-        yield rows.cold.prefetch(() => sorted.slice(i, i + PREFETCH_ROWS))
+      const wait = takesRows ? rows.cold.waitFor(sorted, i) : undefined
+      if (wait !== undefined) yield wait
       bytes += take(id, at, sub) + bytesPerRow
       if (bytes < STEP_BYTES) continue
       bytes = 0

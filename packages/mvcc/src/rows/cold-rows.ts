@@ -1,5 +1,5 @@
-import type { Backend, PageCache } from '@etcd-ts/backend'
-import type { Clock, Wait } from '@etcd-ts/platform'
+import type { Backend, PageCache, RowVisitor } from '@etcd-ts/backend'
+import { type Borrowed, type Clock, DiskReadDetector, type Wait } from '@etcd-ts/platform'
 import { TOMBSTONE_BYTES, writeTombstoneKey } from './revision-key.ts'
 
 /** Timing all reads would add 5% to a list. */
@@ -17,10 +17,24 @@ export const PREFETCH_ROWS = 64
 export interface RowPlace {
   readonly main: number
   readonly sub: number
+  /** The id of its key in the index. With it, a row that the `RowCache` has is never cold. */
+  readonly id?: number
 }
 
-/** A row, and the id of its key in the index. */
-export type KeyRow = RowPlace & { readonly id: number }
+export type KeyRow = Required<RowPlace>
+
+/** The rows that a reader needs, in order. Any array is one. `at` is called only while cold rows are likely. */
+export interface RowList {
+  readonly length: number
+  /** @returns undefined if the reader needs no row at this position */
+  at(position: number): RowPlace | undefined
+}
+
+/** The result of a synchronous read that has met a cold row. Try again after the wait. */
+export interface Cold {
+  readonly kind: 'cold'
+  readonly wait: Wait
+}
 
 export interface ColdRowsOptions {
   readonly backend: Backend
@@ -30,34 +44,82 @@ export interface ColdRowsOptions {
 }
 
 /**
- * Keeps the member's thread from waiting for cold rows: those that are not in the page cache. A task that meets one yields a
- * `prefetch`, and a synchronous reader gives way to a task. No result depends on any of this.
+ * Keeps the member's thread from waiting for cold rows: those that are not in the page cache. A read calls `waitFor` before each
+ * row, and yields the wait or gives way to a task. A write reads directly, and calls `pause`. No result depends on any of this.
  *
  * Checking a row costs several times as much as reading a cached one. So rows are checked only on credit: for as much time as
- * reads have lately waited for the disk. See docs/internals/decisions/0035-cold-reads.md.
+ * reads have lately waited for the disk. `peek`, `scan` and `timed` measure that. Background scans bypass them, because their
+ * waits say nothing about the rows that clients read. See docs/internals/decisions/0035-cold-reads.md.
  */
 export class ColdRows {
   readonly #options: ColdRowsOptions
+  readonly #isInRowCache: (row: RowPlace) => boolean
   readonly #cache: PageCache | undefined
+  readonly #detector: DiskReadDetector
   readonly #key = new Uint8Array(TOMBSTONE_BYTES)
   #creditMs = 0
   #reader: 'request' | 'write' | 'synchronous' = 'request'
   #blockedMs = 0
   #untimedReads = 0
-  /** When the current read began, or -1 if it is not timed. */
-  #startMs = -1
-  #diskReads: number
 
-  constructor(options: ColdRowsOptions) {
+  constructor(options: ColdRowsOptions, isInRowCache: (row: RowPlace) => boolean) {
     this.#options = options
+    this.#isInRowCache = isInRowCache
     this.#cache = options.backend.pageCache
-    this.#diskReads = this.#cache?.diskReads() ?? 0
+    this.#detector = new DiskReadDetector(() => this.#cache?.diskReads() ?? 0)
   }
+
+  // ---- reads
 
   /** If false, no row counts as cold. */
   get areLikely(): boolean {
     return this.#creditMs > 0
   }
+
+  /**
+   * @param countMax how many of the rows from `position` on the reader needs at most
+   * @returns undefined unless the row at `position` is cold. The wait prefetches the next rows too
+   */
+  waitFor(rows: RowList, position: number, countMax = Infinity): Wait | undefined {
+    if (!this.areLikely) return undefined
+    const row = rows.at(position)
+    if (row === undefined || !this.#isCold(row)) return undefined
+    return this.#prefetch(row, rows, position + 1, Math.min(countMax, PREFETCH_ROWS))
+  }
+
+  /** Whether a read that cannot call `waitFor` must become a task. That is charged as a check, so it ends even if no row is checked. */
+  tryDivertRead(): boolean {
+    if (!this.areLikely) return false
+    this.#creditMs -= CHECK_MS
+    return true
+  }
+
+  #isCold(row: RowPlace): boolean {
+    if (this.#isInRowCache(row)) return false
+    if (this.#reader !== 'request') return this.#reader === 'write' && this.isPauseDue
+    this.#creditMs -= CHECK_MS
+    return !this.#cache!.has(lookupKey(this.#key, row))
+  }
+
+  #prefetch(first: RowPlace, rows: RowList, next: number, countMax: number): Wait {
+    return async (signal) => {
+      const { clock } = this.#options
+      const upcoming = [first]
+      for (let i = next; i < rows.length && upcoming.length < countMax; i++) {
+        const row = rows.at(i)
+        if (row !== undefined) upcoming.push(row)
+      }
+      const keys = upcoming.map((row) => lookupKey(new Uint8Array(TOMBSTONE_BYTES), row))
+      const startMs = clock.monotonicMs()
+      await this.#cache!.prefetch(keys, signal)
+      if (signal?.aborted === true) return
+      this.#waited(clock.monotonicMs() - startMs)
+      // On macOS and ZFS, a row that has been read does not show as cached. The reader must not wait again for each of its rows.
+      if (!this.#cache!.has(keys[0]!)) this.#creditMs = 0
+    }
+  }
+
+  // ---- writes
 
   /**
    * Runs a read that does not wait for a prefetch. For a step of a write, every row counts as cold once a `pause` is due, which
@@ -83,20 +145,46 @@ export class ColdRows {
     return () => Promise.resolve()
   }
 
-  startRead(): void {
-    this.#untimedReads = (this.#untimedReads + 1) % READS_PER_SAMPLE
-    const isTimed = (this.#untimedReads === 0 || this.areLikely) && this.#cache !== undefined
-    this.#startMs = isTimed ? this.#options.clock.monotonicMs() : -1
+  // ---- timed access to the bucket `key`
+
+  /** @see Backend.peek */
+  peek(key: Uint8Array, readsAhead: boolean): Borrowed | undefined {
+    const startMs = this.#startRead()
+    const row = this.#options.backend.peek('key', key, readsAhead)
+    this.#endRead(startMs)
+    return row
   }
 
-  endRead(): void {
-    if (this.#startMs < 0) return
-    const tookMs = this.#options.clock.monotonicMs() - this.#startMs
-    if (tookMs < SLOW_READ_MS) return
+  /** @see Backend.scan */
+  scan(from: Uint8Array, to: Uint8Array, visit: RowVisitor): void {
+    let startMs = this.#startRead()
+    this.#options.backend.scan('key', from, to, (key, value) => {
+      this.#endRead(startMs)
+      if (!visit(key, value)) return false
+      startMs = this.#startRead()
+      return true
+    })
+  }
+
+  /** Counts a step that uses the backend directly as one read. */
+  timed(step: () => unknown): void {
+    const startMs = this.#startRead()
+    step()
+    this.#endRead(startMs)
+  }
+
+  /** @returns the time, or -1 if this read is not timed */
+  #startRead(): number {
+    this.#untimedReads = (this.#untimedReads + 1) % READS_PER_SAMPLE
+    const isTimed = (this.#untimedReads === 0 || this.areLikely) && this.#cache !== undefined
+    return isTimed ? this.#options.clock.monotonicMs() : -1
+  }
+
+  #endRead(startMs: number): void {
+    if (startMs < 0) return
+    const tookMs = this.#options.clock.monotonicMs() - startMs
     // A read is also slow if its row is large, or the thread was descheduled.
-    const before = this.#diskReads
-    this.#diskReads = this.#cache!.diskReads()
-    if (this.#diskReads === before) return
+    if (tookMs < SLOW_READ_MS || !this.#detector.poll()) return
     this.#blockedMs += tookMs
     this.#waited(tookMs)
   }
@@ -105,43 +193,24 @@ export class ColdRows {
     this.#creditMs = Math.min(this.#creditMs + tookMs, CREDIT_MS_MAX)
     this.#options.onColdRead?.(tookMs)
   }
-
-  /** Like `areLikely`, for a caller that then takes a slower way. That uses up credit, so it ends even if no row is checked. */
-  takeCredit(): boolean {
-    if (!this.areLikely) return false
-    this.#creditMs -= CHECK_MS
-    return true
-  }
-
-  has(main: number, sub: number): boolean {
-    if (this.#reader !== 'request') return this.#reader === 'write' && this.isPauseDue
-    return this.takeCredit() && !this.#cache!.has(lookupKey(this.#key, main, sub))
-  }
-
-  /** @param upcoming returns the row that `has` found cold, and those that the reader needs after it */
-  prefetch(upcoming: () => readonly RowPlace[]): Wait {
-    return async (signal) => {
-      const { clock } = this.#options
-      const keys = upcoming()
-        .slice(0, PREFETCH_ROWS)
-        .map(({ main, sub }) => lookupKey(new Uint8Array(TOMBSTONE_BYTES), main, sub))
-      const startMs = clock.monotonicMs()
-      await this.#cache!.prefetch(keys, signal)
-      if (signal?.aborted === true) return
-      this.#waited(clock.monotonicMs() - startMs)
-      // On macOS and ZFS, a row that has been read does not show as cached. The reader must not wait again for each of its rows.
-      if (!this.#cache!.has(keys[0]!)) this.#creditMs = 0
-    }
-  }
 }
 
-/** Returns the rows that the index has collected, from position `at` on. */
-export function rowsFrom(ids: number[], mains: number[], subs: number[], at: number): KeyRow[] {
-  return ids.slice(at).map((id, i) => ({ id, main: mains[at + i]!, sub: subs[at + i]! }))
+/** The rows that the index has collected last, optionally only those that `isRead` accepts. */
+export function collectedRows(
+  { ids, mains, subs }: Readonly<Record<'ids' | 'mains' | 'subs', readonly number[]>>,
+  isRead?: (id: number, main: number, sub: number) => boolean,
+): RowList {
+  return {
+    length: ids.length,
+    at: (i) =>
+      isRead?.(ids[i]!, mains[i]!, subs[i]!) === false
+        ? undefined
+        : { id: ids[i]!, main: mains[i]!, sub: subs[i]! },
+  }
 }
 
 /** The key of a put is a prefix of the key that a deletion would have in its place, so this finds either. */
-function lookupKey(out: Uint8Array, main: number, sub: number): Uint8Array {
+function lookupKey(out: Uint8Array, { main, sub }: RowPlace): Uint8Array {
   writeTombstoneKey(out, 0, main, sub)
   return out
 }

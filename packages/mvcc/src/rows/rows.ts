@@ -2,7 +2,7 @@ import { type Backend, type DeferredTombstones, type RowSlot, rowBytes } from '@
 import { BYTES_PER_ROW, type Borrowed, type Scheduler, type Task, type Wait } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import { ROW, ROW_LENGTH } from '../index/key-table.ts'
-import type { ColdRows, KeyRow, RowPlace } from './cold-rows.ts'
+import { ColdRows, type ColdRowsOptions, type KeyRow } from './cold-rows.ts'
 import { KeyValueReader, keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.ts'
 import type { PackedPairs } from './packed-pairs.ts'
 import {
@@ -44,9 +44,8 @@ export class Rows {
   verified: VerifiedRows
 
   constructor(
-    backend: Backend,
+    options: ColdRowsOptions,
     index: KeyIndex,
-    cold: ColdRows,
     {
       bytes,
       sizes,
@@ -57,15 +56,13 @@ export class Rows {
     this.sizes = sizes
     this.bytes = bytes
     this.verified = verified
-    this.backend = backend
+    this.backend = options.backend
     this.index = index
-    this.cold = cold
+    this.cold = new ColdRows(
+      options,
+      ({ id, main, sub }) => id !== undefined && this.#cached(id, main, sub) !== undefined,
+    )
     this.#cache = cache
-  }
-
-  /** Whether a read of this row should be preceded by `cold.prefetch`. */
-  isCold(id: number, main: number, sub: number): boolean {
-    return this.cold.areLikely && this.#cached(id, main, sub) === undefined && this.cold.has(main, sub)
   }
 
   /** Finds the row that a key has at `revision`. */
@@ -75,11 +72,9 @@ export class Rows {
     return id !== 0 && index.findLiveAt(id, revision) ? { id, main: index.main, sub: index.sub } : undefined
   }
 
-  /** @returns undefined unless the row that a key has at `revision` is cold @param later see `ColdRows.prefetch` */
-  prefetchKey(key: Uint8Array, revision: number, later?: () => RowPlace[]): Wait | undefined {
-    const row = this.cold.areLikely ? this.placeOf(key, revision) : undefined
-    if (row === undefined || !this.isCold(row.id, row.main, row.sub)) return undefined
-    return this.cold.prefetch(() => [row, ...(later?.() ?? [])])
+  /** Like `cold.waitFor`, for the row that a key has at `revision`. */
+  waitForKey(key: Uint8Array, revision: number): Wait | undefined {
+    return this.cold.waitFor({ length: 1, at: () => this.placeOf(key, revision) }, 0)
   }
 
   /** Returns the encoded pair at revision (main, sub) of a key. @param keep whether it may be cached */
@@ -140,9 +135,7 @@ export class Rows {
 
   #stored(id: number, main: number, sub: number): Uint8Array {
     writeRevisionKey(this.#key, 0, main, sub)
-    this.cold.startRead()
-    const row = this.backend.peek(BUCKET, this.#key, this.#isSequential(main, sub))
-    this.cold.endRead()
+    const row = this.cold.peek(this.#key, this.#isSequential(main, sub))
     if (row !== undefined) return row
     const key = JSON.stringify(Buffer.from(this.index.keyOf(id)).toString())
     throw this.backend.corrupt(`revision ${main} of the key ${key} is missing`)

@@ -5,8 +5,9 @@
  *     Event: [08 01] 12 len kv [1a len prev_kv]        08 01: type DELETE; a PUT has none
  */
 import { sizeOfPayload, writeVarint } from '@etcd-ts/api'
-import { type Task, type Wait, latin1 } from '@etcd-ts/platform'
+import { type Task, latin1 } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
+import type { Cold } from '../rows/cold-rows.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import type { MvccStore } from '../store.ts'
 
@@ -23,7 +24,7 @@ export const WANTS_END = 8
 /** Headroom before the events of a batch, into which each watcher's response header is written. */
 export const BATCH_HEAD_BYTES = 80
 
-export type PrevKvReader = Pick<MvccStore, 'pairBefore' | 'prefetchPairsBefore'>
+export type PrevKvReader = Pick<MvccStore, 'pairBefore' | 'waitForPairBefore'>
 
 const reader = new KeyValueReader()
 
@@ -95,13 +96,14 @@ export const MESSAGE_BYTES_MAX = 2 ** 31 - 1
 
 export const EVENTS_PER_STEP = 250
 
-/** Like `encodeBatchInSteps`, but gives up at a cold `prev_kv`, and returns the wait for it. */
+/** Like `encodeBatchInSteps`, but gives up at a cold `prev_kv`. */
 export function encodeBatch(
   ...parameters: Parameters<typeof encodeBatchInSteps>
-): WatchBatch | Wait | undefined {
+): { readonly kind: 'batch'; readonly batch: WatchBatch | undefined } | Cold {
   for (const steps = encodeBatchInSteps(...parameters); ;) {
     const next = steps.next()
-    if (next.done === true || next.value !== undefined) return next.value ?? undefined
+    if (next.done === true) return { kind: 'batch', batch: next.value }
+    if (next.value !== undefined) return { kind: 'cold', wait: next.value }
   }
 }
 
@@ -138,7 +140,7 @@ export function* encodeBatchInSteps(
       if ((next - from + 1) % EVENTS_PER_STEP === 0) yield
       if (!isWanted(event)) continue
       const isUnread = (wants & Wants.prevKv) !== 0 && !event.isPrevKvRead
-      const wait = isUnread ? store.prefetchPairsBefore(events, next) : undefined
+      const wait = isUnread ? store.waitForPairBefore(events, next) : undefined
       if (wait !== undefined) yield wait
       added++
       end += 1 + sizeOfPayload(eventSize(event, prevKvOf(event)))

@@ -1,6 +1,7 @@
-import { type Clock, Scheduler, type Task, type Timer, type Wait, runToCompletion } from '@etcd-ts/platform'
+import { type Clock, Scheduler, type Task, type Timer, runToCompletion } from '@etcd-ts/platform'
 import type { MovingPin } from '../read/pins.ts'
 import type { Change } from '../results.ts'
+import type { Cold } from '../rows/cold-rows.ts'
 import type { MvccStore } from '../store.ts'
 import { ColdWatchers } from './cold-watchers.ts'
 import { EVENTS_PER_STEP, type Round, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
@@ -19,6 +20,9 @@ export interface WatchHubOptions {
   /** Called when the history cannot be read. The member must stop. */
   onFailed(error: unknown): void
 }
+
+/** The events that the key index has located for a group. Undefined if they take a span of history. */
+type Lookup = (Round & { readonly kind: 'round' }) | Cold | undefined
 
 const WATCHERS_PER_STEP = 16
 const ORDERED_PER_STEP = 1024
@@ -340,7 +344,7 @@ export class WatchHub {
   /** Nothing else runs between its steps, and it may be abandoned after any of them. */
   *#serveAdded(): Task<void> {
     const { revision } = this.#store
-    const reads = new Map<WatchGroup, { readonly from: number; readonly round: Round | Wait | undefined }>()
+    const reads = new Map<WatchGroup, { readonly from: number; readonly round: Lookup }>()
     let served = 0
     for (const watcher of this.#added) {
       if (watcher.coldTasks > 0) continue
@@ -351,7 +355,7 @@ export class WatchHub {
         reads.set(group, (read = { from: watcher.next, round: this.#readFew(group, watcher.next) }))
       const { round } = read
       let left: number | undefined = watcher.next
-      if (typeof round === 'function') this.#cold.add(round, watcher, round)
+      if (round?.kind === 'cold') this.#cold.add(round, watcher, round.wait)
       else if (round?.events.length === 0) left = undefined
       else if (round !== undefined) left = this.#send(watcher, group, round, revision)
       if (!advance(watcher, left ?? revision + 1)) continue
@@ -363,11 +367,15 @@ export class WatchHub {
     }
   }
 
-  #readFew(group: WatchGroup, from: number): Round | Wait | undefined {
+  #readFew(group: WatchGroup, from: number): Lookup {
     const limits = { changesMax: this.#scheduler.limits.largeRows / 4, bytesMax: SPAN_LIMITS.bytesMax }
-    const changes = this.#store.readFewChanges(group.range, from, limits)
-    if (!Array.isArray(changes)) return changes
-    return { events: changes.map((change) => new WatchEvent(change.revision, change)), batches: [] }
+    const few = this.#store.readFewChanges(group.range, from, limits)
+    if (few?.kind !== 'changes') return few
+    return {
+      kind: 'round',
+      events: few.changes.map((change) => new WatchEvent(change.revision, change)),
+      batches: [],
+    }
   }
 
   /** Starts the catch-up task: its first step runs now, and the rest in the scheduler. */
@@ -536,12 +544,15 @@ export class WatchHub {
     for (let i = 0; from >= 0 && from < events.length && watcher.group === group; i++) {
       if (receiver.isFull && (batches[i] === undefined || receiver.takesAgain?.(batches[i]!) !== true))
         return events[from]!.revision
-      const batch = batches[i] ?? encodeBatch(events, from, wants, revision, this.#store)
-      if (typeof batch === 'function') {
-        this.#cold.add(events[from]!, watcher, batch)
-        return events[from]!.revision
+      if (batches[i] === undefined) {
+        const encoded = encodeBatch(events, from, wants, revision, this.#store)
+        if (encoded.kind === 'cold') {
+          this.#cold.add(events[from]!, watcher, encoded.wait)
+          return events[from]!.revision
+        }
+        batches[i] = encoded.batch
       }
-      batches[i] = batch
+      const batch = batches[i]
       if (batch !== undefined && !isReadyFor(receiver, batch)) return events[from]!.revision
       this.#sendBatch(watcher, batch)
       if (batch === undefined) break

@@ -4,7 +4,7 @@ import { CREATED, MAIN, VERSION } from '../index/key-table.ts'
 import type { NumberField } from '../index/leaf-numbers.ts'
 import { checkNumbers } from '../index/leaf-ranges.ts'
 import { toBound } from '../read/range.ts'
-import { rowsFrom } from '../rows/cold-rows.ts'
+import { collectedRows } from '../rows/cold-rows.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import type { Rows } from '../rows/rows.ts'
 import { Pace } from './pace.ts'
@@ -44,7 +44,7 @@ export function* choosePath(request: etcdserverpb.TxnRequest, view: CompareView)
       if (pace.isDue()) yield
       const compare = txn.compare[i]!
       const readsOneRow = compare.rangeEnd.length === 0 && fieldOf(compare.target) === undefined
-      const wait = readsOneRow ? view.rows.prefetchKey(compare.key, view.current) : undefined
+      const wait = readsOneRow ? view.rows.waitForKey(compare.key, view.current) : undefined
       if (wait !== undefined) yield wait
       succeeded =
         compare.rangeEnd.length === 0 ? holdsForKey(compare, view, pace) : yield* holdsForRange(compare, view)
@@ -106,9 +106,10 @@ function* holdsForRange(
     }
     from = index.collectPart(from, rangeEnd, current, rowsPerStep)
     const { ids, mains, subs } = index
+    const compared = field === undefined ? collectedRows(index) : undefined
     for (let i = 0; i < ids.length; i++) {
-      if (field === undefined && rows.isCold(ids[i]!, mains[i]!, subs[i]!))
-        yield rows.cold.prefetch(() => rowsFrom(ids, mains, subs, i))
+      const wait = compared && rows.cold.waitFor(compared, i)
+      if (wait !== undefined) yield wait
       if (!holdsFor(compare, given, rows, ids[i]!, mains[i]!, subs[i]!, false)) return false
     }
     isEmpty &&= ids.length === 0

@@ -254,7 +254,7 @@ class TxnRun {
       at,
       range,
       *read() {
-        yield rows.prefetchKey(range.key, current)
+        yield rows.waitForKey(range.key, current)
         return { ...result, prevKv: readPair(range.key, current, rows) }
       },
     })

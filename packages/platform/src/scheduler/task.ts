@@ -1,6 +1,6 @@
 /**
- * Long work, written as a generator that yields after each step. A step should take well below a millisecond. The task never reads
- * a clock: the `Scheduler` decides at which yields other work runs, so state that was read before a yield may be stale after it.
+ * Long work, written as a generator that yields after each step. A step should take well below a millisecond. The task does not time
+ * its steps: the `Scheduler` decides at which yields other work runs, so state that was read before a yield may be stale after it.
  */
 export type Task<Result> = Generator<Wait | void, Result, void>
 

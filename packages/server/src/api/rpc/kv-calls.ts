@@ -85,7 +85,7 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
     // The pin ends with the read, so compactions wait while it waits for memory, but not while it is sent.
     const read = (): Promise<Read> => parts.scheduler.run(task, onBehalfOf(call)).finally(() => pin.release())
     parts.ranges
-      .respondLarge(call, { ranges, read, write, writeOutcome: write })
+      .respondInSteps(call, { ranges, read, write, writeOutcome: write })
       // The write has been applied, and clients take a single member's `corrupt cluster` for a rejection.
       .catch((error: unknown) => call.fail(isCorruptFile(error) ? CORRUPT_DATABASE : statusOf(error)))
       .finally(() => pin.release())
@@ -188,7 +188,7 @@ export class RangeCall extends ReadCall<etcdserverpb.RangeRequest> {
   protected override respond(): void {
     const { ranges } = this.parts
     const { call, request, arrivedMs } = this
-    if (!ranges.tryRange(call, request, arrivedMs)) ranges.largeRange(call, request, arrivedMs)
+    if (!ranges.tryRange(call, request, arrivedMs)) ranges.rangeInSteps(call, request, arrivedMs)
   }
 
   override failed(error: unknown): void {
@@ -218,7 +218,7 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
         return write(result)
       }
       ranges
-        .respondLarge(call, { ranges: requested, firstRange, read, write: checkAndWrite })
+        .respondInSteps(call, { ranges: requested, firstRange, read, write: checkAndWrite })
         .catch((error: unknown) => this.failed(error))
       return
     }

@@ -80,7 +80,7 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     if (request.serializable && ranges.tryRange(call, request)) return
     // `bytes` is valid only during this call, so decode a copy for the asynchronous path.
     const kept = etcdserverpb.RangeRequest.decode(Buffer.from(bytes))
-    if (request.serializable) ranges.largeRange(call, kept)
+    if (request.serializable) ranges.rangeInSteps(call, kept)
     else loop.read(new RangeCall(call, callParts, kept))
   })
 

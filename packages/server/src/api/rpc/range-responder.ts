@@ -53,7 +53,7 @@ export function checkPermission(
 }
 
 /** A response that is built by the slow path. */
-interface LargeResponse<Result> {
+interface SteppedResponse<Result> {
   readonly ranges: readonly etcdserverpb.RangeRequest[]
   /** Set if it is certain to be read. */
   readonly firstRange?: etcdserverpb.RangeRequest | undefined
@@ -71,7 +71,7 @@ interface LargeResponse<Result> {
 /**
  * Builds the responses that contain key-value pairs.
  *
- * The fast path (`tryRange`) reads and responds synchronously. The slow path (`respondLarge`) estimates the size of the response,
+ * The fast path (`tryRange`) reads and responds synchronously. The slow path (`respondInSteps`) estimates the size of the response,
  * reserves that much of the `ResponseBudget`, reads in scheduler slices and sends the response in chunks. Large ranges, large
  * read-only transactions, the deferred reads of writes, and reads of rows that are not in the page cache all take it.
  */
@@ -94,7 +94,7 @@ export class RangeResponder {
    * The fast path: ends a Range call with its response or its error.
    *
    * @param arrivedMs monotonic time at which the request arrived; default: now
-   * @returns false if the call has not been ended and needs `largeRange`
+   * @returns false if the call has not been ended and needs `rangeInSteps`
    */
   tryRange(call: UnaryCall, request: etcdserverpb.RangeRequest, arrivedMs?: number): boolean {
     const { store, loop, scheduler, responseBudget, clock } = this.#parts
@@ -117,7 +117,7 @@ export class RangeResponder {
   }
 
   /** Serves a Range call by the slow path. @param request must stay valid until the call ends */
-  largeRange(call: UnaryCall, request: etcdserverpb.RangeRequest, arrivedMs?: number): void {
+  rangeInSteps(call: UnaryCall, request: etcdserverpb.RangeRequest, arrivedMs?: number): void {
     const { store, loop, slowApplies, clock } = this.#parts
     const startMs = clock.monotonicMs()
     const name = Buffer.from(etcdserverpb.RangeRequest.encode(request)).toString('latin1')
@@ -125,7 +125,7 @@ export class RangeResponder {
       checkPermission(call, request, this.#parts)
       return sendRangeInParts(call, request, this.#writer, this.#parts)
     }
-    this.respondLarge(call, {
+    this.respondInSteps(call, {
       ranges: [request],
       firstRange: request,
       name,
@@ -163,7 +163,7 @@ export class RangeResponder {
   /** Whether a response with these ranges may bypass the slow path. */
   areSmall(call: UnaryCall, ranges: readonly etcdserverpb.RangeRequest[]): boolean {
     const { store, scheduler } = this.#parts
-    if (store.expectsColdRows()) return false
+    if (store.tryDivertRead()) return false
     let bytes = 0
     for (const range of ranges) {
       if (store.isLarge(range)) return false
@@ -184,7 +184,7 @@ export class RangeResponder {
    *
    * @returns false if the client has gone, or if the call was failed because no memory became available
    */
-  async respondLarge<Result>(call: UnaryCall, response: LargeResponse<Result>): Promise<boolean> {
+  async respondInSteps<Result>(call: UnaryCall, response: SteppedResponse<Result>): Promise<boolean> {
     const { scheduler, responseBudget } = this.#parts
     const { ranges, firstRange, name, writeOutcome } = response
     call.hold(SLOW_CALL_BYTES)
