@@ -6,7 +6,7 @@
  * A key's handle is its offset across all chunks, in units of four bytes. The space of a removed key is not reused: a
  * chunk is freed with its last key, and `isSparse` identifies the keys that are worth moving to another chunk.
  */
-import { invariant } from './invariant.ts'
+import { invariant } from '@etcd-ts/platform'
 
 const CHUNK_BITS = 18
 const CHUNK_UNITS = 1 << CHUNK_BITS

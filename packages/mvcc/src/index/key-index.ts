@@ -1,6 +1,5 @@
 import { isOpenEnd } from '@etcd-ts/api'
-import type { Task } from '@etcd-ts/platform'
-import { invariant } from './invariant.ts'
+import { type Task, invariant } from '@etcd-ts/platform'
 import { KeyHasher } from './key-hash.ts'
 import { KeyOrder } from './key-order.ts'
 import { CREATED, HISTORY, KEY, KeyTable, LEAF, MAIN, ROW, ROW_LENGTH, SUB, VERSION } from './key-table.ts'

@@ -10,7 +10,7 @@
  * both ends. Counting must be cheap because every range response reports the size of the whole range.
  */
 import { isOpenEnd } from '@etcd-ts/api'
-import { invariant } from './invariant.ts'
+import { invariant } from '@etcd-ts/platform'
 import type { KeyBytes } from './key-bytes.ts'
 import { CREATED, KEY, type KeyTable, LEAF, MAIN, VERSION } from './key-table.ts'
 import type { LeafDeletions } from './leaf-deletions.ts'

@@ -18,7 +18,7 @@
  * top bits of the hash into 256 linear-probing tables, so that growing one causes no long pause. A slot stores the
  * hash next to the record number, so neither probing nor growing takes cache misses on other records.
  */
-import { invariant } from './invariant.ts'
+import { invariant } from '@etcd-ts/platform'
 import { KeyBytes } from './key-bytes.ts'
 import type { KeyHasher } from './key-hash.ts'
 import { TOMBSTONE_BIT } from './revision-history.ts'

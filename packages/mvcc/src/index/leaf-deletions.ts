@@ -1,5 +1,4 @@
-import { Condition } from '@etcd-ts/platform'
-import { invariant } from './invariant.ts'
+import { Condition, invariant } from '@etcd-ts/platform'
 
 export interface LeafDeletion {
   readonly leaf: number

@@ -1,5 +1,4 @@
-import { latin1 } from '@etcd-ts/platform'
-import { invariant } from './invariant.ts'
+import { latin1, invariant } from '@etcd-ts/platform'
 import { type PrefixRule, PrefixRules, patternOf } from './prefix-rules.ts'
 
 /** The keys that share one limit. */

@@ -12,7 +12,7 @@
  * `total` is a running total of the sizes of a block's rows, and the header has its starting value. The size of any run
  * of revisions in a block is thus one subtraction.
  */
-import { invariant } from './invariant.ts'
+import { invariant } from '@etcd-ts/platform'
 
 /** Set in the `sub` of a tombstone. */
 export const TOMBSTONE_BIT = 0x8000_0000

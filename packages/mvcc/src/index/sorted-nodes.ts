@@ -8,7 +8,7 @@
  * Comparing keys would cost a cache miss each. A search compares the heads instead, which are contiguous, and reads
  * only the first key (for the prefix) and those whose heads are equal.
  */
-import { invariant } from './invariant.ts'
+import { invariant } from '@etcd-ts/platform'
 import type { KeyBytes } from './key-bytes.ts'
 
 const NODE_BITS = 7

@@ -1,4 +1,4 @@
-import type { Scheduler, Task, Wait } from '@etcd-ts/platform'
+import { type Scheduler, type Task, type Wait, invariant } from '@etcd-ts/platform'
 import type { Span } from './span.ts'
 import type { Watcher } from './watcher.ts'
 
@@ -70,8 +70,12 @@ export class ColdWatchers {
       reason: undefined,
     }
     const end = (error: unknown): void => {
-      cleanUp()
-      for (const watcher of watchers) watcher.coldTasks--
+      try {
+        cleanUp()
+        for (const watcher of watchers) invariant(--watcher.coldTasks >= 0, 'a watcher counts its cold tasks')
+      } catch (failure) {
+        error ??= failure
+      }
       this.#onEnded(error)
     }
     this.#scheduler.run(task, { priority: 'watch', signal }).then(end, end)

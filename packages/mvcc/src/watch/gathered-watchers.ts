@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '@etcd-ts/platform'
-import type { Watcher } from './watcher.ts'
+import type { Watcher, WatcherQueue } from './watcher.ts'
 
 /**
  * Watchers wait only in a burst: at least this many that start in the past, with gaps below `GAP_MS`. A client that
@@ -18,6 +18,7 @@ const WAIT_MS_MAX = 1000
 export interface GatheredWatchersOptions {
   readonly clock: Clock
   isReadingHistory(): boolean
+  /** It must delete the watcher. */
   release(watcher: Watcher): void
 }
 
@@ -25,7 +26,7 @@ export interface GatheredWatchersOptions {
  * New watchers that wait to share a pass over the history, while a client recreates its watchers one at a time. If each
  * started its own, the history would be read all the time, and every creation would wait for a time slice.
  */
-export class GatheredWatchers {
+export class GatheredWatchers implements WatcherQueue {
   readonly #options: GatheredWatchersOptions
   readonly #watchers = new Set<Watcher>()
   #arrivals = 0
@@ -42,15 +43,18 @@ export class GatheredWatchers {
     this.#arrivedMs = nowMs
   }
 
-  /** Outside a burst, the watcher is released immediately. */
+  /** Only then is a watcher worth adding. */
+  get isBurst(): boolean {
+    return this.#arrivals >= BURST_MIN
+  }
+
   add(watcher: Watcher): void {
-    if (this.#arrivals < BURST_MIN) return this.#options.release(watcher)
     this.#watchers.add(watcher)
     if (this.#timer === undefined) this.#wait(this.#arrivedMs + WAIT_MS_MAX, this.#arrivedMs)
   }
 
-  delete(watcher: Watcher): void {
-    this.#watchers.delete(watcher)
+  delete(watcher: Watcher): boolean {
+    return this.#watchers.delete(watcher)
   }
 
   stop(): void {
@@ -66,7 +70,6 @@ export class GatheredWatchers {
         return this.#wait(deadlineMs, idleSinceMs)
       this.#timer = undefined
       for (const watcher of this.#watchers) this.#options.release(watcher)
-      this.#watchers.clear()
     })
   }
 }

@@ -1,5 +1,5 @@
 import type { Clock } from '@etcd-ts/platform'
-import type { WatchReceiver, Watcher } from './watcher.ts'
+import type { WatchReceiver, Watcher, WatcherQueue } from './watcher.ts'
 
 interface Held {
   /** When the first of them was held. */
@@ -9,7 +9,7 @@ interface Held {
 }
 
 /** The watchers whose receivers are full. The time that they spend here uses up their grace period (`Watcher.graceMs`). */
-export class HeldWatchers {
+export class HeldWatchers implements WatcherQueue {
   readonly #clock: Clock
   readonly #byReceiver = new Map<WatchReceiver, Held>()
 
@@ -24,18 +24,20 @@ export class HeldWatchers {
       this.#byReceiver.set(watcher.receiver, held)
     }
     held.watchers.add(watcher)
+    watcher.busyAt = watcher.next
   }
 
-  delete(watcher: Watcher): void {
-    const { watchers } = this.#byReceiver.get(watcher.receiver)!
-    watchers.delete(watcher)
+  delete(watcher: Watcher): boolean {
+    const watchers = this.#byReceiver.get(watcher.receiver)?.watchers
+    if (watchers?.delete(watcher) !== true) return false
     if (watchers.size === 0) this.#byReceiver.delete(watcher.receiver)
+    return true
   }
 
-  release(receiver: WatchReceiver): Iterable<Watcher> {
+  /** Charges a receiver's watchers for the time that they were held. @returns them, for the caller to delete */
+  charge(receiver: WatchReceiver): Iterable<Watcher> {
     const held = this.#byReceiver.get(receiver)
     if (held === undefined) return []
-    this.#byReceiver.delete(receiver)
     const heldMs = this.#heldMs(held)
     for (const watcher of held.watchers) watcher.graceMs = Math.max(0, watcher.graceMs - heldMs)
     return held.watchers

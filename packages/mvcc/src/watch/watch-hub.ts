@@ -1,4 +1,4 @@
-import { type Clock, Scheduler, type Task, type Timer, runToCompletion } from '@etcd-ts/platform'
+import { type Clock, Scheduler, type Task, type Timer, invariant, runToCompletion } from '@etcd-ts/platform'
 import type { MovingPin } from '../read/pins.ts'
 import type { Change } from '../results.ts'
 import type { Cold } from '../rows/cold-rows.ts'
@@ -10,7 +10,16 @@ import { HeldWatchers } from './held-watchers.ts'
 import { LargeRound, batchesOf, encodeFirstBatch, revisionsIn } from './round.ts'
 import { SPAN_LIMITS, Span } from './span.ts'
 import { WatchIndex } from './watch-index.ts'
-import type { WatchGroup, WatchReceiver, Watcher } from './watcher.ts'
+import {
+  type BehindState,
+  TRANSITIONS,
+  type WatchGroup,
+  type WatchReceiver,
+  type Watcher,
+  type WatcherQueue,
+  type WatcherState,
+  isBehind,
+} from './watcher.ts'
 
 export interface WatchHubOptions {
   readonly store: MvccStore
@@ -75,12 +84,12 @@ export class WatchHub {
   #history: AbortController | undefined
   /** The sequence number of the latest span of history. */
   #span = 0
-  /** Unsynced watchers that are not held. They stay here between spans: moving them would keep reallocating the set. */
+  /** They stay here between spans: moving them would keep reallocating the set. */
   readonly #waiting = new Set<Watcher>()
-  /** New unsynced watchers. They join `#waiting` only if they have missed many events. */
-  readonly #added = new Set<Watcher>()
+  readonly #lookups = new Set<Watcher>()
   readonly #gathered: GatheredWatchers
   readonly #held: HeldWatchers
+  readonly #queues: Readonly<Record<BehindState, WatcherQueue>>
   readonly #cold: ColdWatchers
   readonly #pin: MovingPin
   /** Wakes a waiting compaction when a grace period ends. */
@@ -105,9 +114,15 @@ export class WatchHub {
     this.#gathered = new GatheredWatchers({
       clock: options.clock,
       isReadingHistory: () => this.#history !== undefined,
-      release: (watcher) => this.#addWaiting(watcher),
+      release: (watcher) => this.#move(watcher, 'waiting'),
     })
     this.#held = new HeldWatchers(options.clock)
+    this.#queues = {
+      lookup: this.#lookups,
+      gathered: this.#gathered,
+      waiting: this.#waiting,
+      held: this.#held,
+    }
     this.#cold = new ColdWatchers(this.#scheduler, (error) => {
       if (error !== undefined) this.#fail(error)
       this.#pin.moved()
@@ -134,16 +149,13 @@ export class WatchHub {
     watcher.group = group
     const isPast = watcher.start > 0 && watcher.start <= revision
     // Watchers that arrive together count as one, because they share a pass over the history without waiting.
-    if (isPast && this.#added.size === 0) this.#gathered.noteArrival()
+    if (isPast && this.#lookups.size === 0) this.#gathered.noteArrival()
     if (!isPast || this.#hasMissedNothing(watcher.start, group)) {
       watcher.next = Math.max(watcher.start, revision + 1)
-      this.#addSynced(watcher)
+      this.#move(watcher, 'synced')
     } else {
       watcher.next = watcher.start
-      watcher.state = 'waiting'
-      this.#addBehind(watcher)
-      this.#added.add(watcher)
-      this.#schedule()
+      this.#move(watcher, 'lookup')
     }
   }
 
@@ -153,11 +165,9 @@ export class WatchHub {
 
   /** Removes a watcher. It is idempotent. */
   remove(watcher: Watcher): void {
-    const { group, state } = watcher
+    const { group } = watcher
     if (group === undefined) return
-    if (state === 'synced') this.#removeSynced(watcher, group)
-    else this.#removeBehind(watcher)
-    watcher.state = 'gone'
+    this.#move(watcher, 'gone')
     watcher.group = undefined
     this.#index.leave(group)
     if (--this.watchers > 0) return
@@ -247,7 +257,7 @@ export class WatchHub {
       this.#guarded(() => {
         this.#deliverPending()
         this.#resumeReceivers()
-        if (this.#added.size > 0 && this.#scheduler.runSlice(this.#serveAdded()) === undefined)
+        if (this.#lookups.size > 0 && this.#scheduler.runSlice(this.#serveLookups()) === undefined)
           this.#schedule()
         this.#catchUp()
       })
@@ -302,17 +312,12 @@ export class WatchHub {
         if (watcher.next > last) continue
         if (!this.#isOutOfTime && ++served % this.#watchersPerStep === 0) yield
         if (this.#isOutOfTime) {
-          this.#unsync(watcher, Math.max(watcher.next, first))
-          this.#addWaiting(watcher)
+          this.#unsync(watcher, Math.max(watcher.next, first), 'waiting')
           continue
         }
         const left = this.#send(watcher, group, group, undefined)
-        if (left === undefined) {
-          watcher.next = last + 1
-        } else {
-          this.#unsync(watcher, left)
-          this.#postpone(watcher)
-        }
+        if (left === undefined) watcher.next = last + 1
+        else this.#unsync(watcher, left, watcher.receiver.isFull ? 'held' : 'waiting')
       }
       group.endRound()
     }
@@ -322,10 +327,8 @@ export class WatchHub {
   #unsyncChanged(since: number): void {
     for (const group of this.#index.groups()) {
       if (group.synced === undefined || !this.#store.mayHaveChanged(group.range, since)) continue
-      for (let watcher: Watcher | undefined = group.synced; watcher !== undefined; watcher = group.synced) {
-        this.#unsync(watcher, Math.max(watcher.next, since))
-        this.#addWaiting(watcher)
-      }
+      for (let watcher: Watcher | undefined = group.synced; watcher !== undefined; watcher = group.synced)
+        this.#unsync(watcher, Math.max(watcher.next, since), 'waiting')
     }
   }
 
@@ -336,17 +339,17 @@ export class WatchHub {
     this.#resumed = []
     for (const receiver of receivers) {
       receiver.isFull = false
-      for (const watcher of this.#held.release(receiver)) this.#addWaiting(watcher)
+      for (const watcher of this.#held.charge(receiver)) this.#move(watcher, 'waiting')
       receiver.resumed()
     }
   }
 
   /** Nothing else runs between its steps, and it may be abandoned after any of them. */
-  *#serveAdded(): Task<void> {
+  *#serveLookups(): Task<void> {
     const { revision } = this.#store
     const reads = new Map<WatchGroup, { readonly from: number; readonly round: Lookup }>()
     let served = 0
-    for (const watcher of this.#added) {
+    for (const watcher of this.#lookups) {
       if (watcher.coldTasks > 0) continue
       const group = watcher.group!
       let read = reads.get(group)
@@ -358,12 +361,12 @@ export class WatchHub {
       if (round?.kind === 'cold') this.#cold.add(round, watcher, round.wait)
       else if (round?.events.length === 0) left = undefined
       else if (round !== undefined) left = this.#send(watcher, group, round, revision)
-      if (!advance(watcher, left ?? revision + 1)) continue
+      // A resync can lower the store's revision.
+      if (!advance(watcher, left ?? Math.max(watcher.next, revision + 1))) continue
       if (watcher.coldTasks > 0 && ++watcher.coldTries < COLD_TRIES_MAX) continue
-      this.#added.delete(watcher)
-      if (left === undefined) this.#sync(watcher)
-      else if (round === undefined) this.#gathered.add(watcher)
-      else this.#postpone(watcher)
+      if (left === undefined) this.#move(watcher, 'synced')
+      else if (round === undefined) this.#move(watcher, this.#gathered.isBurst ? 'gathered' : 'waiting')
+      else this.#move(watcher, watcher.receiver.isFull ? 'held' : 'waiting')
     }
   }
 
@@ -441,12 +444,8 @@ export class WatchHub {
       if (round !== undefined && round.events.length >= EVENTS_PER_STEP) watcher.busyAt = to
       watcher.waitsSinceSpan = this.#span
       this.#pin.moved()
-      if (left !== undefined && watcher.receiver.isFull) {
-        this.#removeWaiting(watcher)
-        this.#hold(watcher)
-      } else if (watcher.next > this.#store.revision) {
-        this.#sync(watcher)
-      }
+      if (left !== undefined && watcher.receiver.isFull) this.#move(watcher, 'held')
+      else if (watcher.next > this.#store.revision) this.#move(watcher, 'synced')
     }
   }
 
@@ -483,10 +482,9 @@ export class WatchHub {
         this.remove(watcher)
         watcher.receiver.compacted(watcher, compactedRevision)
       } else if (watcher.next > revision) {
-        if (advance(watcher, watcher.next)) this.#sync(watcher)
+        if (advance(watcher, watcher.next)) this.#move(watcher, 'synced')
       } else if (watcher.receiver.isFull && watcher.busyAt === watcher.next) {
-        this.#removeWaiting(watcher)
-        this.#hold(watcher)
+        this.#move(watcher, 'held')
       } else if (this.#cold.isReady(watcher)) {
         const rank = isOldest ? watcher.next : watcher.waitsSinceSpan
         if (rank >= rankMin || watcher.next > this.#store.readableUntil(watcher.next)) continue
@@ -574,67 +572,40 @@ export class WatchHub {
 
   // ---- states
 
-  #addSynced(watcher: Watcher): void {
-    watcher.state = 'synced'
-    watcher.group!.addSynced(watcher)
+  /** The only place where a watcher changes its state. */
+  #move(watcher: Watcher, to: WatcherState): void {
+    const { state: from, receiver } = watcher
+    const group = watcher.group!
+    if (!TRANSITIONS[from].includes(to)) invariant(false, `a watcher that is ${from} does not become ${to}`)
+    if (from === 'synced') {
+      if (this.#nextRecipient === watcher) this.#nextRecipient = watcher.older
+      group.removeSynced(watcher)
+    } else if (isBehind(from)) {
+      invariant(this.#queues[from].delete(watcher), 'a watcher is in the queue of its state')
+      this.behind--
+      receiver.behind--
+      this.#pin.moved()
+    }
+    watcher.state = to
+    if (isBehind(to)) {
+      this.#queues[to].add(watcher)
+      this.behind++
+      receiver.behind++
+      watcher.waitsSinceSpan = this.#span
+      if (to === 'lookup' || to === 'waiting') this.#schedule()
+    } else {
+      watcher.graceMs = 0
+      if (to === 'synced') group.addSynced(watcher)
+    }
+    if (isBehind(from) && receiver.behind === 0) receiver.caughtUp?.()
   }
 
-  #removeSynced(watcher: Watcher, group: WatchGroup): void {
-    if (this.#nextRecipient === watcher) this.#nextRecipient = watcher.older
-    group.removeSynced(watcher)
-  }
-
-  #addBehind(watcher: Watcher): void {
-    this.behind++
-    watcher.receiver.behind++
-  }
-
-  #removeBehind(watcher: Watcher): void {
-    const { state, receiver } = watcher
-    if (state === 'waiting') this.#removeWaiting(watcher)
-    else if (state === 'held') this.#held.delete(watcher)
-    watcher.graceMs = 0
-    this.#pin.moved()
-    this.behind--
-    if (--receiver.behind === 0) receiver.caughtUp?.()
-  }
-
-  #unsync(watcher: Watcher, next: number): void {
-    this.#removeSynced(watcher, watcher.group!)
-    this.#addBehind(watcher)
+  /** Starts the grace period of a synced watcher that has not been sent the events from revision `next` on. */
+  #unsync(watcher: Watcher, next: number, to: BehindState): void {
     watcher.next = next
     watcher.graceMs = GRACE_MS
     watcher.lateRevisions = 0
-  }
-
-  #sync(watcher: Watcher): void {
-    this.#removeBehind(watcher)
-    this.#addSynced(watcher)
-  }
-
-  #addWaiting(watcher: Watcher): void {
-    watcher.state = 'waiting'
-    watcher.waitsSinceSpan = this.#span
-    this.#waiting.add(watcher)
-    this.#schedule()
-  }
-
-  #removeWaiting(watcher: Watcher): void {
-    watcher.state = 'moving'
-    if (!this.#waiting.delete(watcher) && !this.#added.delete(watcher)) this.#gathered.delete(watcher)
-    this.#pin.moved()
-  }
-
-  /** For a watcher that `#send` has left events. */
-  #postpone(watcher: Watcher): void {
-    if (watcher.receiver.isFull) this.#hold(watcher)
-    else this.#addWaiting(watcher)
-  }
-
-  #hold(watcher: Watcher): void {
-    watcher.state = 'held'
-    watcher.busyAt = watcher.next
-    this.#held.add(watcher)
+    this.#move(watcher, to)
   }
 }
 
@@ -657,6 +628,7 @@ function* byReceiver(watchers: readonly Watcher[], to: number): Task<Watcher[]> 
 
 /** @returns false if the watcher's receiver has removed it, now or when it was sent its events */
 function advance(watcher: Watcher, next: number): boolean {
+  invariant(next >= watcher.next, 'a watcher never goes back in the history', next)
   watcher.next = next
   if (watcher.group !== undefined) watcher.receiver.advanced?.(watcher)
   return watcher.group !== undefined

@@ -462,7 +462,7 @@ class Run {
   #checkCurrent(): void {
     this.#hub.deliverPending()
     for (const receiver of this.#receivers) {
-      const behind = receiver.watchers.filter(({ state }) => state === 'waiting' || state === 'held')
+      const behind = receiver.watchers.filter(({ state }) => state !== 'synced' && state !== 'gone')
       assert.equal(receiver.behind, behind.length)
       for (const watcher of receiver.watchers)
         if (watcher.state === 'synced') watcher.check(this.history, this.store.revision, 'a synced watcher')

@@ -2,16 +2,48 @@ import type { KeyRange } from '../index/leaf-ranges.ts'
 import { type LateBatches, type Round, WANTS_END, type WatchBatch, type WatchEvent } from './event.ts'
 
 /**
- * A `synced` watcher has every event so far. A `waiting` one is queued to catch up from the history. A `held` one is
- * behind too, but its receiver is full. `moving` is the transient state between those.
+ * | state | the watcher | leaves when |
+ * | --- | --- | --- |
+ * | `new` | is not in the hub yet | it is added |
+ * | `synced` | has every event so far | its receiver is full, a `prev_kv` is cold, the time slice is over, or changes are not listed |
+ * | `lookup` | is queued to find its events through the key index | it has them all, they are too many, or its receiver is full |
+ * | `gathered` | waits for other new watchers, to share a pass over the history | their burst ends |
+ * | `waiting` | is queued for a span of the history | it has caught up, or its receiver is full |
+ * | `held` | has a full receiver | the receiver resumes |
+ * | `gone` | was removed | never |
+ *
+ * Waiting for the disk is no state: the watcher keeps its place in its queue, and is passed over (`Watcher.coldTasks`).
  */
-export type WatcherState = 'moving' | 'synced' | 'waiting' | 'held' | 'gone'
+export type WatcherState = 'new' | 'synced' | BehindState | 'gone'
+export type BehindState = 'lookup' | 'gathered' | 'waiting' | 'held'
+
+/** The states that may follow each state. */
+export const TRANSITIONS: Readonly<Record<WatcherState, readonly WatcherState[]>> = {
+  new: ['synced', 'lookup'],
+  synced: ['waiting', 'held', 'gone'],
+  lookup: ['synced', 'gathered', 'waiting', 'held', 'gone'],
+  gathered: ['waiting', 'gone'],
+  waiting: ['synced', 'held', 'gone'],
+  held: ['waiting', 'gone'],
+  gone: [],
+}
+
+export function isBehind(state: WatcherState): state is BehindState {
+  return state !== 'synced' && state !== 'new' && state !== 'gone'
+}
+
+/** The watchers of one `BehindState`. A `Set` is one. */
+export interface WatcherQueue {
+  add(watcher: Watcher): void
+  /** @returns whether it was in the queue */
+  delete(watcher: Watcher): boolean
+}
 
 /** Receives the events of several watchers, typically those of one stream, and applies backpressure. */
 export abstract class WatchReceiver {
   /** If set, no new batch is sent until `WatchHub.resume` is called. */
   isFull = false
-  /** The number of its watchers that are waiting or held. */
+  /** The number of its watchers that are behind. */
   behind = 0
 
   /** The batch is shared with other receivers. @returns false if the receiver is now full */
@@ -50,7 +82,7 @@ export class Watcher {
   readonly wants: number
   /** No event before this revision is sent. For an unsynced watcher, all events from it are outstanding. */
   next = 0
-  state: WatcherState = 'moving'
+  state: WatcherState = 'new'
   /**
    * Positive while a formerly synced watcher is behind, and compactions wait for it: how much longer it may be held.
    */

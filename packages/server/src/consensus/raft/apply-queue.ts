@@ -1,5 +1,5 @@
 import type { Backend } from '@etcd-ts/backend'
-import type { Scheduler, Task } from '@etcd-ts/platform'
+import { type Scheduler, type Task, invariant } from '@etcd-ts/platform'
 import type { Entry } from '@etcd-ts/raft'
 import type { EntryApplier } from './driven-parts.ts'
 
@@ -39,6 +39,7 @@ export class ApplyQueue {
   }
 
   add(entries: readonly Entry[]): void {
+    invariant(entries.length > 0, 'a batch has entries')
     if (this.#applying !== undefined) {
       this.#held.push(entries)
       return
@@ -72,6 +73,7 @@ export class ApplyQueue {
 
   /** Holds entries back until `work` settles. No entry may be in the middle of being applied. */
   pauseFor(work: Promise<void>): Promise<void> {
+    invariant(this.#applying === undefined, 'apply pauses only between two entries')
     this.#applying = this.#finish(work, () => undefined)
     return this.#applying
   }

@@ -12,7 +12,7 @@ import type { Requester } from '@etcd-ts/auth'
 import type { Backend, ConsistentIndex } from '@etcd-ts/backend'
 import type { Lease } from '@etcd-ts/lease'
 import type { DeleteRangeResult, PutResult, TxnResult } from '@etcd-ts/mvcc'
-import type { Task } from '@etcd-ts/platform'
+import { type Task, invariant } from '@etcd-ts/platform'
 import type { ConfState, Entry, Raft, SnapshotMetadata } from '@etcd-ts/raft'
 import type { Access } from '../auth/access.ts'
 import { markSuspect } from '../corruption/suspect.ts'
@@ -90,6 +90,8 @@ export class Applier implements EntryApplier {
   /** The type and outcome (result or error) of the current entry, for metrics and the slow-apply warning. */
   #operation: AppliedOperation | undefined
   #outcome: unknown
+  /** Undefined until the first entry or snapshot. The consistent index cannot tell: etcd does not advance it for every entry. */
+  #nextIndex: number | undefined
   /** Index and term of the last entry applied to the backend, including writes that it has not committed yet. */
   consistentIndex: number
   consistentTerm: number
@@ -117,6 +119,7 @@ export class Applier implements EntryApplier {
    * @throws Error if this release is incompatible with the snapshot's cluster version
    */
   restored({ index, term, confState }: SnapshotMetadata): void {
+    this.#nextIndex = index + 1
     this.consistentIndex = index
     this.consistentTerm = term
     this.confState = confState
@@ -149,6 +152,12 @@ export class Applier implements EntryApplier {
         yield* compacting
         startMs = slowApplies.begin()
       }
+      invariant(
+        entry.index === (this.#nextIndex ?? entry.index),
+        'applied indexes are consecutive',
+        entry.index,
+      )
+      this.#nextIndex = entry.index + 1
       tracer?.applying(entry.index)
       const isNew = entry.index > this.consistentIndex
       this.#operation = undefined
