@@ -612,7 +612,7 @@ export class MvccStore {
     return since < this.retainedRevision || hasChanged(this.#rows.index, range, since)
   }
 
-  /** Returns all changes of a range from revision `from` on, or undefined if that takes `readChanges`. */
+  /** Returns all changes of a range from revision `from` on, or undefined if that takes `readChanges`. It reads retained history too. */
   readFewChanges(
     range: KeyRange,
     from: number,
@@ -620,7 +620,7 @@ export class MvccStore {
   ): FewChanges | undefined {
     const to = this.#revision
     // A compaction may remove some rows of its own revision, and updates the index separately.
-    if (from <= this.compactedRevision || this.readableUntil(from) < to) return undefined
+    if (from <= this.retainedRevision || this.readableUntil(from) < to) return undefined
     return readFewChanges(this.#rows, range, { from, to }, limits)
   }
 

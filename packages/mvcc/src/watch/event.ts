@@ -130,7 +130,7 @@ export function* encodeBatchInSteps(
   let lastRevision = 0
   let size = BATCH_HEAD_BYTES
   let to = from
-  while (to < events.length && size < BATCH_BYTES) {
+  revisions: while (to < events.length && size < BATCH_BYTES) {
     const current = events[to]!.revision
     let next = to
     let added = 0
@@ -141,6 +141,8 @@ export function* encodeBatchInSteps(
       if (!isWanted(event)) continue
       const isUnread = (wants & Wants.prevKv) !== 0 && !event.isPrevKvRead
       const wait = isUnread ? store.waitForPairBefore(events, next) : undefined
+      // Earlier responses need not wait for it.
+      if (wait !== undefined && !isCatchUp && parts.length > 0) break revisions
       if (wait !== undefined) yield wait
       added++
       end += 1 + sizeOfPayload(eventSize(event, prevKvOf(event)))

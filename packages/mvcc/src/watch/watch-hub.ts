@@ -4,7 +4,7 @@ import type { Change } from '../results.ts'
 import type { Cold } from '../rows/cold-rows.ts'
 import type { MvccStore } from '../store.ts'
 import { ColdWatchers } from './cold-watchers.ts'
-import { EVENTS_PER_STEP, type Round, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
+import { EVENTS_PER_STEP, type Round, type WatchBatch, Wants, WatchEvent, encodeBatch } from './event.ts'
 import { GatheredWatchers } from './gathered-watchers.ts'
 import { HeldWatchers } from './held-watchers.ts'
 import { LargeRound, batchesOf, encodeFirstBatch, revisionsIn } from './round.ts'
@@ -42,7 +42,7 @@ const MATCHES_PER_DELIVERY_MAX = 2 ** 21
  * It is below the 5 s timeout of `etcdctl compaction --physical`.
  */
 export const GRACE_MS = 3000
-/** A new watcher reads the history after this many waits. Its few rows may be evicted as fast as they are prefetched. */
+/** A lookup gives way to the history after this many waits in a row. Its few rows may be evicted as fast as they are prefetched. */
 const COLD_TRIES_MAX = 16
 
 /**
@@ -57,7 +57,8 @@ const COLD_TRIES_MAX = 16
  * A client recreates its watchers one at a time after a reconnection, so they could share few spans, and each creation would
  * wait for one. A new watcher that has missed few events therefore gets them through the store's index instead.
  *
- * A watcher whose events or `prev_kv` are not in the page cache waits for them in a task of its own (`ColdWatchers`).
+ * A watcher whose events or `prev_kv` are not in the page cache waits for them in a task of its own (`ColdWatchers`). Synced
+ * watchers then fall behind one at a time, each at its own revision, and could share no span either. So they use the index too.
  *
  * etcd queues a synced watcher's events as they happen, so a compaction cannot lose them. To match that, compactions
  * here wait for a formerly synced watcher until it has caught up, its receiver has been full for `GRACE_MS`, or
@@ -96,6 +97,8 @@ export class WatchHub {
   #graceTimer: Timer | undefined
   /** Set when the current delivery to synced watchers has used up its slice. */
   #isOutOfTime = false
+  /** Set from the arrival of a watcher that starts in the past until all lookups have been tried. */
+  #hasArrivals = false
   #resumed: WatchReceiver[] = []
   #scheduled = false
   #stopped = false
@@ -149,12 +152,13 @@ export class WatchHub {
     watcher.group = group
     const isPast = watcher.start > 0 && watcher.start <= revision
     // Watchers that arrive together count as one, because they share a pass over the history without waiting.
-    if (isPast && this.#lookups.size === 0) this.#gathered.noteArrival()
+    if (isPast && !this.#hasArrivals) this.#gathered.noteArrival()
     if (!isPast || this.#hasMissedNothing(watcher.start, group)) {
       watcher.next = Math.max(watcher.start, revision + 1)
       this.#move(watcher, 'synced')
     } else {
       watcher.next = watcher.start
+      this.#hasArrivals = true
       this.#move(watcher, 'lookup')
     }
   }
@@ -235,6 +239,7 @@ export class WatchHub {
   #readsBelow(revision: number): boolean {
     if (revision <= this.#store.retainedRevision) return false
     if ((this.#changes[0]?.revision ?? Infinity) <= revision) return true
+    for (const { graceMs, next } of this.#lookups) if (graceMs > 0 && next <= revision) return true
     for (const { graceMs, coldTasks, next } of this.#waiting)
       if ((graceMs > 0 || coldTasks > 0) && next <= revision) return true
     const graceMs = this.#held.graceLeftMs(revision)
@@ -312,12 +317,12 @@ export class WatchHub {
         if (watcher.next > last) continue
         if (!this.#isOutOfTime && ++served % this.#watchersPerStep === 0) yield
         if (this.#isOutOfTime) {
-          this.#unsync(watcher, Math.max(watcher.next, first), 'waiting')
+          this.#unsync(watcher, Math.max(watcher.next, first))
           continue
         }
         const left = this.#send(watcher, group, group, undefined)
         if (left === undefined) watcher.next = last + 1
-        else this.#unsync(watcher, left, watcher.receiver.isFull ? 'held' : 'waiting')
+        else this.#unsync(watcher, left, watcher.receiver.isFull)
       }
       group.endRound()
     }
@@ -328,7 +333,7 @@ export class WatchHub {
     for (const group of this.#index.groups()) {
       if (group.synced === undefined || !this.#store.mayHaveChanged(group.range, since)) continue
       for (let watcher: Watcher | undefined = group.synced; watcher !== undefined; watcher = group.synced)
-        this.#unsync(watcher, Math.max(watcher.next, since), 'waiting')
+        this.#unsync(watcher, Math.max(watcher.next, since))
     }
   }
 
@@ -339,7 +344,7 @@ export class WatchHub {
     this.#resumed = []
     for (const receiver of receivers) {
       receiver.isFull = false
-      for (const watcher of this.#held.charge(receiver)) this.#move(watcher, 'waiting')
+      for (const watcher of this.#held.charge(receiver)) this.#queue(watcher)
       receiver.resumed()
     }
   }
@@ -352,22 +357,44 @@ export class WatchHub {
     for (const watcher of this.#lookups) {
       if (watcher.coldTasks > 0) continue
       const group = watcher.group!
+      const { next, receiver } = watcher
+      if (watcher.graceMs === 0 && next <= this.#store.compactedRevision) {
+        this.#queueForHistory(watcher)
+        continue
+      }
       let read = reads.get(group)
-      if (served++ > 0 && (read?.from !== watcher.next || served % this.#watchersPerStep === 0)) yield
-      if (read?.from !== watcher.next)
-        reads.set(group, (read = { from: watcher.next, round: this.#readFew(group, watcher.next) }))
+      if (served++ > 0 && (read?.from !== next || served % this.#watchersPerStep === 0)) yield
+      if (read?.from !== next) {
+        if (receiver.isFull && watcher.busyAt === next) {
+          this.#move(watcher, 'held')
+          continue
+        }
+        reads.set(group, (read = { from: next, round: this.#readFew(group, next) }))
+      }
       const { round } = read
-      let left: number | undefined = watcher.next
+      let left: number | undefined = next
       if (round?.kind === 'cold') this.#cold.add(round, watcher, round.wait)
       else if (round?.events.length === 0) left = undefined
-      else if (round !== undefined) left = this.#send(watcher, group, round, revision)
+      else if (round !== undefined)
+        left = this.#send(watcher, group, round, watcher.keepsUp ? undefined : revision)
       // A resync can lower the store's revision.
-      if (!advance(watcher, left ?? Math.max(watcher.next, revision + 1))) continue
+      if (!advance(watcher, left ?? Math.max(next, revision + 1))) continue
+      if (watcher.next > next) {
+        watcher.coldTries = 0
+        this.#pin.moved()
+      }
       if (watcher.coldTasks > 0 && ++watcher.coldTries < COLD_TRIES_MAX) continue
       if (left === undefined) this.#move(watcher, 'synced')
-      else if (round === undefined) this.#move(watcher, this.#gathered.isBurst ? 'gathered' : 'waiting')
-      else this.#move(watcher, watcher.receiver.isFull ? 'held' : 'waiting')
+      else if (round !== undefined && receiver.isFull) this.#move(watcher, 'held')
+      else this.#queueForHistory(watcher)
     }
+    this.#hasArrivals = false
+  }
+
+  /** For a watcher that the index cannot serve. */
+  #queueForHistory(watcher: Watcher): void {
+    const gathers = watcher.graceMs === 0 && watcher.coldTasks === 0 && this.#gathered.isBurst
+    this.#move(watcher, gathers ? 'gathered' : 'waiting')
   }
 
   #readFew(group: WatchGroup, from: number): Lookup {
@@ -601,11 +628,19 @@ export class WatchHub {
   }
 
   /** Starts the grace period of a synced watcher that has not been sent the events from revision `next` on. */
-  #unsync(watcher: Watcher, next: number, to: BehindState): void {
+  #unsync(watcher: Watcher, next: number, isHeld = false): void {
     watcher.next = next
     watcher.graceMs = GRACE_MS
     watcher.lateRevisions = 0
-    this.#move(watcher, to)
+    if (isHeld) this.#move(watcher, 'held')
+    else this.#queue(watcher)
+  }
+
+  /** Queues a watcher to catch up. */
+  #queue(watcher: Watcher): void {
+    const isLiveWithPrevKv = watcher.graceMs > 0 && (watcher.wants & Wants.prevKv) !== 0
+    watcher.coldTries = 0
+    this.#move(watcher, isLiveWithPrevKv && this.#store.areColdRowsLikely ? 'lookup' : 'waiting')
   }
 }
 

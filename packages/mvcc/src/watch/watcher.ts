@@ -20,11 +20,11 @@ export type BehindState = 'lookup' | 'gathered' | 'waiting' | 'held'
 /** The states that may follow each state. */
 export const TRANSITIONS: Readonly<Record<WatcherState, readonly WatcherState[]>> = {
   new: ['synced', 'lookup'],
-  synced: ['waiting', 'held', 'gone'],
+  synced: ['lookup', 'waiting', 'held', 'gone'],
   lookup: ['synced', 'gathered', 'waiting', 'held', 'gone'],
   gathered: ['waiting', 'gone'],
   waiting: ['synced', 'held', 'gone'],
-  held: ['waiting', 'gone'],
+  held: ['lookup', 'waiting', 'gone'],
   gone: [],
 }
 
@@ -99,7 +99,7 @@ export class Watcher {
   coldTasks = 0
   /** While this equals `next`, its span of history is known to be cold. */
   coldAt = 0
-  /** How often it has waited for the disk while it was new. */
+  /** How often its lookup has waited for the disk since it last made progress. */
   coldTries = 0
   /** Cleared whenever events are sent. */
   isQuiet = true

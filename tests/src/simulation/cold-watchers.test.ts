@@ -1,0 +1,51 @@
+// Many live watchers on one stream, whose `prev_kv` is cold. Each falls behind at a revision of its own.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
+import { type Call, ColdMember, KEYS, keyOf } from './cold-member.ts'
+
+const { Compact, Put } = etcdserverpb.KVService
+const { WatchRequest } = etcdserverpb
+
+/** An event needs its row and the one before. A further wait for the disk repeats these reads. */
+const READS_PER_EVENT_MAX = 4
+
+/** Starts a member with a watcher for each key. */
+async function startWatched(
+  t: TestContext,
+  prefetchDelayMs: number,
+): Promise<[ColdMember, Call<etcdserverpb.WatchResponse>]> {
+  const member = await ColdMember.start(t)
+  await member.noticeColdRows()
+  member.cache.prefetchDelayMs = prefetchDelayMs
+  const watch = await member.watch({ key: keyOf(0), prevKv: true })
+  for (let i = 1; i < KEYS; i++)
+    watch.stream.send(
+      WatchRequest.encode({
+        requestUnion: { case: 'createRequest', value: { key: keyOf(i), prevKv: true } },
+      }),
+    )
+  await member.cluster.until('the watchers', () => watch.responses.length === KEYS)
+  watch.responses.length = 0
+  return [member, watch]
+}
+
+for (const compacts of [false, true]) {
+  void test(`the history is not read again for each cold watcher${compacts ? ', although it is compacted' : ''}`, async (t) => {
+    const [member, watch] = await startWatched(t, 5000)
+    const { store, backend } = member.node.parts
+    await Promise.all(Array.from({ length: KEYS }, (_, i) => member.call(Put, { key: keyOf(i) })))
+    await member.cluster.settle('a commit', backend.commit())
+    if (compacts) await member.call(Compact, { revision: BigInt(store.revision) })
+    assert.deepEqual(watch.responses, [])
+    member.cache.prefetchDelayMs = 0
+    const reads = t.mock.method(member.cache, 'read').mock
+    await member.events(watch, KEYS)
+    assert.ok(reads.callCount() <= READS_PER_EVENT_MAX * KEYS, `${reads.callCount()} rows were read`)
+    for (const { header, events } of watch.responses)
+      assert.deepEqual(
+        events.map(({ kv, prevKv }) => [kv!.modRevision, prevKv?.version]),
+        [[header!.revision, 2]],
+      )
+  })
+}
