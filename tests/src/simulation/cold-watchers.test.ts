@@ -49,3 +49,33 @@ for (const compacts of [false, true]) {
       )
   })
 }
+
+void test('progress requests get responses although some watcher is always behind, and each is exact', async (t) => {
+  const [member, watch] = await startWatched(t, 200)
+  const { cluster } = member
+  const { store, watches } = member.node.parts
+  const first = store.revision + 1
+  const requested: number[] = []
+  for (let i = 0; i < KEYS; i++) {
+    await member.call(Put, { key: keyOf(i) })
+    // The first key is hot by now, so its events overtake the others.
+    await member.call(Put, { key: keyOf(0) })
+    assert.ok(watches.behind > 0)
+    if (i % 40 !== 10) continue
+    requested.push(store.revision)
+    watch.stream.send(WatchRequest.encode({ requestUnion: { case: 'progressRequest', value: {} } }))
+  }
+  const progress = () => watch.responses.filter(({ watchId }) => watchId === -1n)
+  assert.ok(progress().length > 0, 'no response came during the writes')
+  await member.events(watch, 2 * KEYS)
+  await cluster.until('the last response', () => progress().at(-1)!.header!.revision >= requested.at(-1)!)
+  const received: number[] = []
+  for (const { watchId, header, events } of watch.responses) {
+    received.push(...events.map(({ kv }) => kv!.modRevision))
+    if (watchId !== -1n) continue
+    assert.deepEqual(
+      received.toSorted((a, b) => a - b),
+      Array.from({ length: header!.revision + 1 - first }, (_, i) => first + i),
+    )
+  }
+})

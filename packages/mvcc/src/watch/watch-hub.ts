@@ -90,6 +90,8 @@ export class WatchHub {
   readonly #lookups = new Set<Watcher>()
   readonly #gathered: GatheredWatchers
   readonly #held: HeldWatchers
+  /** The receivers that have a barrier. */
+  readonly #barred = new Set<WatchReceiver>()
   readonly #queues: Readonly<Record<BehindState, WatcherQueue>>
   readonly #cold: ColdWatchers
   readonly #pin: MovingPin
@@ -125,6 +127,10 @@ export class WatchHub {
       gathered: this.#gathered,
       waiting: this.#waiting,
       held: this.#held,
+      paused: {
+        add: (watcher) => watcher.receiver.paused.add(watcher),
+        delete: (watcher) => watcher.receiver.paused.delete(watcher),
+      },
     }
     this.#cold = new ColdWatchers(this.#scheduler, (error) => {
       if (error !== undefined) this.#fail(error)
@@ -185,6 +191,24 @@ export class WatchHub {
     this.#schedule()
   }
 
+  /**
+   * Sends a receiver no event after the current revision until `liftBarrier`. Once it `isCaughtUp`, all its watchers are at
+   * exactly that revision, which may otherwise never happen while they take turns at falling behind.
+   *
+   * The hub lifts the barrier itself before it sends merged revisions, because a receiver may collect those until a later one.
+   */
+  setBarrier(receiver: WatchReceiver): void {
+    this.liftBarrier(receiver)
+    receiver.barrier = this.#store.revision
+    this.#barred.add(receiver)
+  }
+
+  liftBarrier(receiver: WatchReceiver): void {
+    if (!this.#barred.delete(receiver)) return
+    receiver.barrier = Infinity
+    for (const watcher of receiver.paused) this.#queue(watcher)
+  }
+
   get revision(): number {
     return this.#store.revision
   }
@@ -242,6 +266,10 @@ export class WatchHub {
     for (const { graceMs, next } of this.#lookups) if (graceMs > 0 && next <= revision) return true
     for (const { graceMs, coldTasks, next } of this.#waiting)
       if ((graceMs > 0 || coldTasks > 0) && next <= revision) return true
+    for (const { paused, isFull, isCaughtUp } of this.#barred) {
+      if (isFull && !isCaughtUp) continue // the grace period of the held watchers applies
+      for (const { graceMs, next } of paused) if (graceMs > 0 && next <= revision) return true
+    }
     const graceMs = this.#held.graceLeftMs(revision)
     this.#graceTimer?.cancel()
     if (graceMs > 0) this.#graceTimer = this.#clock.setTimer(graceMs, () => this.#pin.moved())
@@ -385,6 +413,7 @@ export class WatchHub {
       }
       if (watcher.coldTasks > 0 && ++watcher.coldTries < COLD_TRIES_MAX) continue
       if (left === undefined) this.#move(watcher, 'synced')
+      else if (watcher.next > receiver.barrier) this.#move(watcher, 'paused')
       else if (round !== undefined && receiver.isFull) this.#move(watcher, 'held')
       else this.#queueForHistory(watcher)
     }
@@ -473,6 +502,7 @@ export class WatchHub {
       this.#pin.moved()
       if (left !== undefined && watcher.receiver.isFull) this.#move(watcher, 'held')
       else if (watcher.next > this.#store.revision) this.#move(watcher, 'synced')
+      else if (watcher.next > watcher.receiver.barrier) this.#move(watcher, 'paused')
     }
   }
 
@@ -486,6 +516,8 @@ export class WatchHub {
   #sendLarge(watcher: Watcher, group: WatchGroup, large: LargeRound): number | undefined {
     if (watcher.next > large.revision) return undefined
     const batch = large.batchOf(group, watcher)
+    if (batch?.isCatchUp === true) this.liftBarrier(watcher.receiver)
+    if (large.revision > watcher.receiver.barrier) return large.revision
     if (batch === undefined || (batch.count > 0 && watcher.receiver.isFull)) return large.revision
     if (!isReadyFor(watcher.receiver, batch)) return large.revision
     this.#sendBatch(watcher, batch.isTooLarge ? undefined : batch)
@@ -556,7 +588,7 @@ export class WatchHub {
   }
 
   /**
-   * Sends a watcher its outstanding events of the round, until its receiver is full, it is removed, or it has to wait for a `prev_kv`.
+   * Sends a watcher its outstanding events of the round, until it is removed, or meets a full receiver, a barrier or a cold `prev_kv`.
    *
    * @param revision see `encodeBatchInSteps`
    * @returns the revision of the first unsent event, if any
@@ -564,6 +596,9 @@ export class WatchHub {
   #send(watcher: Watcher, group: WatchGroup, round: Round, revision: number | undefined): number | undefined {
     const { events } = round
     const { next, wants, receiver } = watcher
+    if (revision !== undefined) this.liftBarrier(receiver)
+    if (events[events.length - 1]!.revision > receiver.barrier)
+      return this.#sendUntilBarrier(watcher, group, round)
     const batches = batchesOf(round, watcher)
     let from = next <= events[0]!.revision ? 0 : events.findIndex((event) => event.revision >= next)
     for (let i = 0; from >= 0 && from < events.length && watcher.group === group; i++) {
@@ -584,6 +619,17 @@ export class WatchHub {
       from = batch.to
     }
     return undefined
+  }
+
+  /** Like `#send`, for a round that extends beyond the barrier. Its shared batches may do so too, and are not used. */
+  #sendUntilBarrier(watcher: Watcher, group: WatchGroup, { events }: Round): number | undefined {
+    const { barrier } = watcher.receiver
+    const end = events.findIndex(({ revision }) => revision > barrier)
+    const left =
+      end > 0
+        ? this.#send(watcher, group, { events: events.slice(0, end), batches: [] }, undefined)
+        : undefined
+    return watcher.group === group ? (left ?? Math.max(watcher.next, events[end]!.revision)) : undefined
   }
 
   /** @param batch undefined if it is too large to be sent */
@@ -624,7 +670,7 @@ export class WatchHub {
       watcher.graceMs = 0
       if (to === 'synced') group.addSynced(watcher)
     }
-    if (isBehind(from) && receiver.behind === 0) receiver.caughtUp?.()
+    if (isBehind(from) && from !== 'paused' && receiver.isCaughtUp) receiver.caughtUp?.()
   }
 
   /** Starts the grace period of a synced watcher that has not been sent the events from revision `next` on. */
@@ -636,8 +682,9 @@ export class WatchHub {
     else this.#queue(watcher)
   }
 
-  /** Queues a watcher to catch up. */
+  /** Queues a watcher to catch up, as far as it may. */
   #queue(watcher: Watcher): void {
+    if (watcher.next > watcher.receiver.barrier) return this.#move(watcher, 'paused')
     const isLiveWithPrevKv = watcher.graceMs > 0 && (watcher.wants & Wants.prevKv) !== 0
     watcher.coldTries = 0
     this.#move(watcher, isLiveWithPrevKv && this.#store.areColdRowsLikely ? 'lookup' : 'waiting')

@@ -53,6 +53,7 @@ const counts = {
   coldNew: 0,
   coldCancelled: 0,
   coldAtCompaction: 0,
+  pausedAtBarrier: 0,
 }
 
 /** A pair as text, without its lease. */
@@ -236,6 +237,7 @@ class TestReceiver extends WatchReceiver {
         compacted: isInGrace ? -1 : store.compactedRevision,
       })
     }
+    assert.ok(watcher.lastRevision <= this.barrier, 'an event has passed the barrier')
     assert.ok(revision >= watcher.lastRevision && revision <= store.revision)
     assert.ok(batch.isCatchUp || revision === watcher.lastRevision)
     watcher.check(history, watcher.lastRevision, 'up to the last event')
@@ -301,6 +303,7 @@ class Run {
   close(receiver: TestReceiver): void {
     receiver.isClosed = true
     for (const watcher of receiver.watchers) this.#cancel(watcher)
+    this.#hub.liftBarrier(receiver)
     this.#receivers = this.#receivers.filter((other) => other !== receiver)
   }
 
@@ -363,6 +366,7 @@ class Run {
         return
       case 12:
         this.#checkCurrent()
+        this.#useBarrier(this.#someReceiver())
         // Compactions go on in the background.
         await nextIteration()
         return
@@ -458,6 +462,17 @@ class Run {
     }
   }
 
+  /** Sets a barrier, or lifts one that has been reached. */
+  #useBarrier(receiver: TestReceiver | undefined): void {
+    if (receiver === undefined) return
+    if (receiver.barrier === Infinity) return this.#hub.setBarrier(receiver)
+    if (!receiver.isCaughtUp) return
+    counts.pausedAtBarrier += receiver.paused.size
+    for (const watcher of receiver.watchers)
+      if (watcher.state !== 'gone') watcher.check(this.history, receiver.barrier, 'at the barrier')
+    this.#hub.liftBarrier(receiver)
+  }
+
   /** Those that are not behind have everything, whatever the moment. */
   #checkCurrent(): void {
     this.#hub.deliverPending()
@@ -493,6 +508,7 @@ class Run {
   /** Compactions end, whoever does not read. Then everybody reads all there is. */
   async finish(): Promise<void> {
     this.#endLargeChange()
+    for (const receiver of this.#receivers) this.#hub.liftBarrier(receiver)
     await this.#opened.backend.commit() // the rows of large deletions
     await eventually('the end of the compactions', 60_000, async () => {
       while (await this.#turn());

@@ -5,26 +5,28 @@ import { type LateBatches, type Round, WANTS_END, type WatchBatch, type WatchEve
  * | state | the watcher | leaves when |
  * | --- | --- | --- |
  * | `new` | is not in the hub yet | it is added |
- * | `synced` | has every event so far | its receiver is full, a `prev_kv` is cold, the time slice is over, or changes are not listed |
+ * | `synced` | has every event so far | it cannot be sent an event now, or the changes are not listed |
  * | `lookup` | is queued to find its events through the key index | it has them all, they are too many, or its receiver is full |
  * | `gathered` | waits for other new watchers, to share a pass over the history | their burst ends |
  * | `waiting` | is queued for a span of the history | it has caught up, or its receiver is full |
  * | `held` | has a full receiver | the receiver resumes |
+ * | `paused` | has every event up to its receiver's barrier | the barrier is lifted |
  * | `gone` | was removed | never |
  *
  * Waiting for the disk is no state: the watcher keeps its place in its queue, and is passed over (`Watcher.coldTasks`).
  */
 export type WatcherState = 'new' | 'synced' | BehindState | 'gone'
-export type BehindState = 'lookup' | 'gathered' | 'waiting' | 'held'
+export type BehindState = 'lookup' | 'gathered' | 'waiting' | 'held' | 'paused'
 
 /** The states that may follow each state. */
 export const TRANSITIONS: Readonly<Record<WatcherState, readonly WatcherState[]>> = {
   new: ['synced', 'lookup'],
-  synced: ['lookup', 'waiting', 'held', 'gone'],
-  lookup: ['synced', 'gathered', 'waiting', 'held', 'gone'],
+  synced: ['lookup', 'waiting', 'held', 'paused', 'gone'],
+  lookup: ['synced', 'gathered', 'waiting', 'held', 'paused', 'gone'],
   gathered: ['waiting', 'gone'],
-  waiting: ['synced', 'held', 'gone'],
-  held: ['lookup', 'waiting', 'gone'],
+  waiting: ['synced', 'held', 'paused', 'gone'],
+  held: ['lookup', 'waiting', 'paused', 'gone'],
+  paused: ['lookup', 'waiting', 'gone'],
   gone: [],
 }
 
@@ -45,6 +47,15 @@ export abstract class WatchReceiver {
   isFull = false
   /** The number of its watchers that are behind. */
   behind = 0
+  /** No event after this revision is sent. See `WatchHub.setBarrier`. */
+  barrier = Infinity
+  /** Those of its watchers that are behind only because of the barrier. */
+  readonly paused = new Set<Watcher>()
+
+  /** Whether every watcher is synced or has reached the barrier. */
+  get isCaughtUp(): boolean {
+    return this.behind === this.paused.size
+  }
 
   /** The batch is shared with other receivers. @returns false if the receiver is now full */
   abstract send(watcher: Watcher, batch: WatchBatch): boolean
@@ -67,7 +78,7 @@ export abstract class WatchReceiver {
   takesAgain?(batch: WatchBatch): boolean
   /** Called when a watcher has read more of the history, with or without events, and before it is synced. */
   advanced?(watcher: Watcher): void
-  /** Called when `behind` drops to 0. It must not call the hub synchronously. */
+  /** Called when `isCaughtUp` becomes true. It must not call the hub synchronously. */
   caughtUp?(): void
 }
 

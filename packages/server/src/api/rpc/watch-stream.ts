@@ -81,8 +81,8 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream, Gua
   /** Watchers that a compaction has cancelled. Their ids stay taken until the client cancels them too. */
   readonly #compacted = new Set<WatchId>()
   #progressTimer: Timer | undefined
-  /** Set while progress requests wait for watchers that are behind. One response serves them all. */
-  #owesProgress = false
+  /** The store's revision at the latest progress request that waits for watchers that are behind. One response may serve several. */
+  #owedProgress: number | undefined
   /** The watchers that may hold back a progress response, so that a request need not visit all: see `#isHeldBack`. */
   readonly #unstarted = new Set<StreamWatcher>()
   #lagging: StreamWatcher | undefined
@@ -162,6 +162,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream, Gua
     this.#progressTimer?.cancel()
     for (const watcher of this.#watchers.values()) this.#parts.watches.remove(watcher)
     this.#watchers.clear()
+    this.#parts.watches.liftBarrier(this)
     this.#catchUps.clear()
     this.#access.close()
   }
@@ -175,7 +176,7 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream, Gua
         this.#cancel(request.value.watchId)
         break
       case 'progressRequest':
-        this.#respondToProgress()
+        this.#requestProgress()
     }
   }
 
@@ -197,6 +198,9 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream, Gua
     this.#call.hold(watcher.heldBytes)
     const key = request.key.length === 0 ? FROM_ZERO : request.key
     this.#parts.watches.add(watcher, key, request.rangeEnd)
+    // Its client must not be told of a revision before its creation. Nor may the others wait for its replay.
+    if (watcher.state !== 'synced') this.#parts.watches.liftBarrier(this)
+    else if (this.barrier < Infinity) this.#parts.watches.setBarrier(this)
     if (watcher.progressNotify) this.#startProgress()
   }
 
@@ -250,17 +254,46 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream, Gua
    * Like etcd, ignores the request unless all watchers have started and are synced. A watcher in its grace period
    * would be synced in etcd, so the response waits until it has caught up.
    */
-  #respondToProgress(): void {
+  #requestProgress(): void {
     const { watches } = this.#parts
     watches.deliverPending()
-    if (this.#watchers.size === 0 || this.#compacted.size > 0 || this.#owesProgress || this.#isHeldBack())
-      return
-    if (this.behind > 0) this.#owesProgress = true
-    else this.#write({ watchId: NO_WATCHER })
+    const isWaiting = this.barrier < Infinity
+    if (!isWaiting && this.#isHeldBack()) return
+    this.#owedProgress = watches.revision
+    if (!isWaiting) this.#sendOwedProgress()
   }
 
-  /** Whether a watcher starts in the future, or lags. Repeating the question takes constant time. */
+  /**
+   * Clients resume all watchers after the response's revision, so each must have had all events up to it, and none after it.
+   * Later events therefore wait behind a barrier, as they wait in the queue of etcd's stream.
+   */
+  #sendOwedProgress(): void {
+    const { watches } = this.#parts
+    const { barrier } = this
+    if (!this.isCaughtUp) return watches.setBarrier(this)
+    if (this.#owedProgress! <= barrier) this.#owedProgress = undefined
+    this.#write({ watchId: NO_WATCHER }, this.#progressRevision)
+    watches.liftBarrier(this)
+    this.#resumeProgress()
+  }
+
+  #resumeProgress(): void {
+    if (this.#owedProgress === undefined) return
+    const { watches } = this.#parts
+    watches.deliverPending()
+    if (this.barrier < Infinity && !this.isCaughtUp) return
+    if (!this.#isHeldBack()) return this.#sendOwedProgress()
+    this.#owedProgress = undefined
+    watches.liftBarrier(this)
+  }
+
+  get #progressRevision(): number {
+    return Math.min(this.barrier, this.#parts.watches.revision)
+  }
+
+  /** Whether there is no watcher, or one is compacted, starts in the future, or lags. Repeating the question takes constant time. */
   #isHeldBack(): boolean {
+    if (this.#watchers.size === 0 || this.#compacted.size > 0) return true
     for (const watcher of this.#unstarted) {
       if (watcher.start > this.#parts.watches.revision) return true
       this.#unstarted.delete(watcher)
@@ -323,10 +356,12 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream, Gua
     const { watches } = this.#parts
     watches.deliverPending()
     if (this.isFull) return // they would pile up for as long as the client does not read
+    const revision = this.#progressRevision
     for (const watcher of this.#watchers.values()) {
       const { id, progressNotify, isQuiet, state, start } = watcher
       if (!progressNotify) continue
-      if (isQuiet && state === 'synced' && start <= watches.revision + 1) this.#write({ watchId: BigInt(id) })
+      if (isQuiet && state === 'synced' && start <= revision + 1)
+        this.#write({ watchId: BigInt(id) }, revision)
       watcher.isQuiet = true
     }
   }
@@ -426,9 +461,8 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream, Gua
   }
 
   override caughtUp(): void {
-    if (!this.#owesProgress) return
-    this.#owesProgress = false
-    this.#parts.clock.soon(() => this.#guard(() => this.#respondToProgress()))
+    if (this.#owedProgress !== undefined)
+      this.#parts.clock.soon(() => this.#guard(() => this.#resumeProgress()))
   }
 
   #write(response: etcdserverpb.WatchResponseInit, headerRevision?: number): void {
