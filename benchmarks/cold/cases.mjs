@@ -2,6 +2,7 @@
 // What is measured. A case prepares with the database cached, evicts it, and then measures.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
+import { inParallel } from '../fill.mjs'
 import { percentile } from '../loads.mjs'
 import { time } from '../table.mjs'
 import { Store, key, rangeOf } from './store.mjs'
@@ -18,6 +19,7 @@ const DELETED_KEYS = 2000
 const WRITES = 1500
 const WARM_UP = { iops: 500, seconds: 8, clients: 4 }
 const TYPICAL = { perSecond: 200, seconds: 8, hotKeys: 1000, coldEvery: 20, listEvery: 200, listKeys: 500 }
+const MANY = { watchers: 1000, puts: 3000, clients: 100 }
 const LIVE_PUT_EVERY_MS = 20
 /** With fewer, the lists would overlap. */
 export const KEYS_MIN = LISTS * LIST_KEYS
@@ -110,6 +112,23 @@ async function replay({ cluster, dataSet, store, evict, measure }) {
   })
 }
 
+/** The watchers share a stream, and each has a range of its own. @type {Run} */
+async function manyWatchers({ store, evict, measure, settle }) {
+  const keysEach = Math.floor(store.keys / MANY.watchers)
+  const ranges = Array.from({ length: MANY.watchers }, (_, i) => rangeOf(i * keysEach, keysEach))
+  const numbers = store.sample(MANY.puts, MANY.watchers * keysEach)
+  const received = await store.watch(ranges)
+  evict()
+  return measure(async () => {
+    await inParallel(numbers.length, MANY.clients, (/** @type {number} */ i) =>
+      settle([store.call(KVService.Put, store.putOf(numbers[i] ?? 0))]),
+    )
+    const writtenMs = performance.now()
+    await received(numbers.length)
+    return { 'from the last put to the last event': secondsSince(writtenMs) }
+  })
+}
+
 /** @type {Run} */
 function warmUp({ store, evict, measure, settle }) {
   evict()
@@ -164,6 +183,7 @@ export const cases = [
   { name: 'deletion of 2,000 watched keys', run: deletion },
   { name: 'typical load, a twentieth cold', run: typical },
   { name: 'replay beside a live watcher', run: replay },
+  { name: '1,000 watchers with prev_kv', run: manyWatchers },
   { name: 'warm-up at 500 IOPS, file fits', run: warmUp, fits: true, iops: WARM_UP.iops },
   {
     name: 'apply: 1,500 puts with prev_kv',

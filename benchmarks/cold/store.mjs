@@ -98,13 +98,14 @@ export class Store {
   /**
    * Watches with `prev_kv`.
    *
-   * @param {etcdserverpb.WatchCreateRequestInit} create
+   * @param {etcdserverpb.WatchCreateRequestInit | etcdserverpb.WatchCreateRequestInit[]} create several share one stream
    * @param {(event: etcdserverpb.WatchResponse['events'][number]) => void} [onEvent]
    * @returns {Promise<(count: number) => Promise<void>>} once the watch exists, a function that waits for so many events in all
    */
   async watch(create, onEvent) {
     const { path, request, response } = WatchService.Watch
     const stream = this.#client.stream(path)
+    let created = 0
     let events = 0
     /** @type {Error | undefined} */
     let failure
@@ -114,6 +115,7 @@ export class Store {
     stream.onMessage = (bytes) => {
       const message = response.decode(bytes)
       if (message.canceled) failure = new Error(`the watch was canceled: ${message.cancelReason}`)
+      if (message.created) created++
       events += message.events.length
       if (onEvent) message.events.forEach(onEvent)
       wake?.()
@@ -122,10 +124,12 @@ export class Store {
       failure = new Error(`the watch has ended: ${message}`)
       wake?.()
     }
-    stream.write(
-      request.encode({ requestUnion: { case: 'createRequest', value: { ...create, prevKv: true } } }),
-    )
-    await next()
+    const creates = [create].flat()
+    for (const each of creates)
+      stream.write(
+        request.encode({ requestUnion: { case: 'createRequest', value: { ...each, prevKv: true } } }),
+      )
+    for (; creates.length > created; await next()) if (failure) throw failure
     return async (count) => {
       for (; count > events; await next()) if (failure) throw failure
     }
