@@ -37,7 +37,7 @@ for (const compacts of [false, true]) {
     await Promise.all(Array.from({ length: KEYS }, (_, i) => member.call(Put, { key: keyOf(i) })))
     await member.cluster.settle('a commit', backend.commit())
     if (compacts) await member.call(Compact, { revision: BigInt(store.revision) })
-    assert.deepEqual(watch.responses, [])
+    assert.equal(watch.responses.length, 0)
     member.cache.prefetchDelayMs = 0
     const reads = t.mock.method(member.cache, 'read').mock
     await member.events(watch, KEYS)
