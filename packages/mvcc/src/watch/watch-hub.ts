@@ -1,15 +1,25 @@
-import { type Clock, Scheduler, type Task, type Timer, type Wait, runToCompletion } from '@etcd-ts/platform'
+import { type Clock, Scheduler, type Task, type Timer, invariant, runToCompletion } from '@etcd-ts/platform'
 import type { MovingPin } from '../read/pins.ts'
 import type { Change } from '../results.ts'
+import type { Cold } from '../rows/cold-rows.ts'
 import type { MvccStore } from '../store.ts'
 import { ColdWatchers } from './cold-watchers.ts'
-import { EVENTS_PER_STEP, type Round, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
+import { EVENTS_PER_STEP, type Round, type WatchBatch, Wants, WatchEvent, encodeBatch } from './event.ts'
 import { GatheredWatchers } from './gathered-watchers.ts'
 import { HeldWatchers } from './held-watchers.ts'
 import { LargeRound, batchesOf, encodeFirstBatch, revisionsIn } from './round.ts'
 import { SPAN_LIMITS, Span } from './span.ts'
 import { WatchIndex } from './watch-index.ts'
-import type { WatchGroup, WatchReceiver, Watcher } from './watcher.ts'
+import {
+  type BehindState,
+  TRANSITIONS,
+  type WatchGroup,
+  type WatchReceiver,
+  type Watcher,
+  type WatcherQueue,
+  type WatcherState,
+  isBehind,
+} from './watcher.ts'
 
 export interface WatchHubOptions {
   readonly store: MvccStore
@@ -20,6 +30,9 @@ export interface WatchHubOptions {
   onFailed(error: unknown): void
 }
 
+/** The events that the key index has located for a group. Undefined if they take a span of history. */
+type Lookup = (Round & { readonly kind: 'round' }) | Cold | undefined
+
 const WATCHERS_PER_STEP = 16
 const ORDERED_PER_STEP = 1024
 /** An event takes memory in every range that it matches, so the matches of a delivery are bounded. */
@@ -29,7 +42,7 @@ const MATCHES_PER_DELIVERY_MAX = 2 ** 21
  * It is below the 5 s timeout of `etcdctl compaction --physical`.
  */
 export const GRACE_MS = 3000
-/** A new watcher reads the history after this many waits. Its few rows may be evicted as fast as they are prefetched. */
+/** A lookup gives way to the history after this many waits in a row. Its few rows may be evicted as fast as they are prefetched. */
 const COLD_TRIES_MAX = 16
 
 /**
@@ -44,7 +57,8 @@ const COLD_TRIES_MAX = 16
  * A client recreates its watchers one at a time after a reconnection, so they could share few spans, and each creation would
  * wait for one. A new watcher that has missed few events therefore gets them through the store's index instead.
  *
- * A watcher whose events or `prev_kv` are not in the page cache waits for them in a task of its own (`ColdWatchers`).
+ * A watcher whose events or `prev_kv` are not in the page cache waits for them in a task of its own (`ColdWatchers`). Synced
+ * watchers then fall behind one at a time, each at its own revision, and could share no span either. So they use the index too.
  *
  * etcd queues a synced watcher's events as they happen, so a compaction cannot lose them. To match that, compactions
  * here wait for a formerly synced watcher until it has caught up, its receiver has been full for `GRACE_MS`, or
@@ -71,18 +85,22 @@ export class WatchHub {
   #history: AbortController | undefined
   /** The sequence number of the latest span of history. */
   #span = 0
-  /** Unsynced watchers that are not held. They stay here between spans: moving them would keep reallocating the set. */
+  /** They stay here between spans: moving them would keep reallocating the set. */
   readonly #waiting = new Set<Watcher>()
-  /** New unsynced watchers. They join `#waiting` only if they have missed many events. */
-  readonly #added = new Set<Watcher>()
+  readonly #lookups = new Set<Watcher>()
   readonly #gathered: GatheredWatchers
   readonly #held: HeldWatchers
+  /** The receivers that have a barrier. */
+  readonly #barred = new Set<WatchReceiver>()
+  readonly #queues: Readonly<Record<BehindState, WatcherQueue>>
   readonly #cold: ColdWatchers
   readonly #pin: MovingPin
   /** Wakes a waiting compaction when a grace period ends. */
   #graceTimer: Timer | undefined
   /** Set when the current delivery to synced watchers has used up its slice. */
   #isOutOfTime = false
+  /** Set from the arrival of a watcher that starts in the past until all lookups have been tried. */
+  #hasArrivals = false
   #resumed: WatchReceiver[] = []
   #scheduled = false
   #stopped = false
@@ -101,9 +119,19 @@ export class WatchHub {
     this.#gathered = new GatheredWatchers({
       clock: options.clock,
       isReadingHistory: () => this.#history !== undefined,
-      release: (watcher) => this.#addWaiting(watcher),
+      release: (watcher) => this.#move(watcher, 'waiting'),
     })
     this.#held = new HeldWatchers(options.clock)
+    this.#queues = {
+      lookup: this.#lookups,
+      gathered: this.#gathered,
+      waiting: this.#waiting,
+      held: this.#held,
+      paused: {
+        add: (watcher) => watcher.receiver.paused.add(watcher),
+        delete: (watcher) => watcher.receiver.paused.delete(watcher),
+      },
+    }
     this.#cold = new ColdWatchers(this.#scheduler, (error) => {
       if (error !== undefined) this.#fail(error)
       this.#pin.moved()
@@ -130,16 +158,14 @@ export class WatchHub {
     watcher.group = group
     const isPast = watcher.start > 0 && watcher.start <= revision
     // Watchers that arrive together count as one, because they share a pass over the history without waiting.
-    if (isPast && this.#added.size === 0) this.#gathered.noteArrival()
+    if (isPast && !this.#hasArrivals) this.#gathered.noteArrival()
     if (!isPast || this.#hasMissedNothing(watcher.start, group)) {
       watcher.next = Math.max(watcher.start, revision + 1)
-      this.#addSynced(watcher)
+      this.#move(watcher, 'synced')
     } else {
       watcher.next = watcher.start
-      watcher.state = 'waiting'
-      this.#addBehind(watcher)
-      this.#added.add(watcher)
-      this.#schedule()
+      this.#hasArrivals = true
+      this.#move(watcher, 'lookup')
     }
   }
 
@@ -149,11 +175,9 @@ export class WatchHub {
 
   /** Removes a watcher. It is idempotent. */
   remove(watcher: Watcher): void {
-    const { group, state } = watcher
+    const { group } = watcher
     if (group === undefined) return
-    if (state === 'synced') this.#removeSynced(watcher, group)
-    else this.#removeBehind(watcher)
-    watcher.state = 'gone'
+    this.#move(watcher, 'gone')
     watcher.group = undefined
     this.#index.leave(group)
     if (--this.watchers > 0) return
@@ -165,6 +189,24 @@ export class WatchHub {
   resume(receiver: WatchReceiver): void {
     this.#resumed.push(receiver)
     this.#schedule()
+  }
+
+  /**
+   * Sends a receiver no event after the current revision until `liftBarrier`. Once it `isCaughtUp`, all its watchers are at
+   * exactly that revision, which may otherwise never happen while they take turns at falling behind.
+   *
+   * The hub lifts the barrier itself before it sends merged revisions, because a receiver may collect those until a later one.
+   */
+  setBarrier(receiver: WatchReceiver): void {
+    this.liftBarrier(receiver)
+    receiver.barrier = this.#store.revision
+    this.#barred.add(receiver)
+  }
+
+  liftBarrier(receiver: WatchReceiver): void {
+    if (!this.#barred.delete(receiver)) return
+    receiver.barrier = Infinity
+    for (const watcher of receiver.paused) this.#queue(watcher)
   }
 
   get revision(): number {
@@ -221,8 +263,13 @@ export class WatchHub {
   #readsBelow(revision: number): boolean {
     if (revision <= this.#store.retainedRevision) return false
     if ((this.#changes[0]?.revision ?? Infinity) <= revision) return true
+    for (const { graceMs, next } of this.#lookups) if (graceMs > 0 && next <= revision) return true
     for (const { graceMs, coldTasks, next } of this.#waiting)
       if ((graceMs > 0 || coldTasks > 0) && next <= revision) return true
+    for (const { paused, isFull, isCaughtUp } of this.#barred) {
+      if (isFull && !isCaughtUp) continue // the grace period of the held watchers applies
+      for (const { graceMs, next } of paused) if (graceMs > 0 && next <= revision) return true
+    }
     const graceMs = this.#held.graceLeftMs(revision)
     this.#graceTimer?.cancel()
     if (graceMs > 0) this.#graceTimer = this.#clock.setTimer(graceMs, () => this.#pin.moved())
@@ -243,7 +290,7 @@ export class WatchHub {
       this.#guarded(() => {
         this.#deliverPending()
         this.#resumeReceivers()
-        if (this.#added.size > 0 && this.#scheduler.runSlice(this.#serveAdded()) === undefined)
+        if (this.#lookups.size > 0 && this.#scheduler.runSlice(this.#serveLookups()) === undefined)
           this.#schedule()
         this.#catchUp()
       })
@@ -299,16 +346,11 @@ export class WatchHub {
         if (!this.#isOutOfTime && ++served % this.#watchersPerStep === 0) yield
         if (this.#isOutOfTime) {
           this.#unsync(watcher, Math.max(watcher.next, first))
-          this.#addWaiting(watcher)
           continue
         }
         const left = this.#send(watcher, group, group, undefined)
-        if (left === undefined) {
-          watcher.next = last + 1
-        } else {
-          this.#unsync(watcher, left)
-          this.#postpone(watcher)
-        }
+        if (left === undefined) watcher.next = last + 1
+        else this.#unsync(watcher, left, watcher.receiver.isFull)
       }
       group.endRound()
     }
@@ -318,10 +360,8 @@ export class WatchHub {
   #unsyncChanged(since: number): void {
     for (const group of this.#index.groups()) {
       if (group.synced === undefined || !this.#store.mayHaveChanged(group.range, since)) continue
-      for (let watcher: Watcher | undefined = group.synced; watcher !== undefined; watcher = group.synced) {
+      for (let watcher: Watcher | undefined = group.synced; watcher !== undefined; watcher = group.synced)
         this.#unsync(watcher, Math.max(watcher.next, since))
-        this.#addWaiting(watcher)
-      }
     }
   }
 
@@ -332,42 +372,69 @@ export class WatchHub {
     this.#resumed = []
     for (const receiver of receivers) {
       receiver.isFull = false
-      for (const watcher of this.#held.release(receiver)) this.#addWaiting(watcher)
+      for (const watcher of this.#held.charge(receiver)) this.#queue(watcher)
       receiver.resumed()
     }
   }
 
   /** Nothing else runs between its steps, and it may be abandoned after any of them. */
-  *#serveAdded(): Task<void> {
+  *#serveLookups(): Task<void> {
     const { revision } = this.#store
-    const reads = new Map<WatchGroup, { readonly from: number; readonly round: Round | Wait | undefined }>()
+    const reads = new Map<WatchGroup, { readonly from: number; readonly round: Lookup }>()
     let served = 0
-    for (const watcher of this.#added) {
+    for (const watcher of this.#lookups) {
       if (watcher.coldTasks > 0) continue
       const group = watcher.group!
+      const { next, receiver } = watcher
+      if (watcher.graceMs === 0 && next <= this.#store.compactedRevision) {
+        this.#queueForHistory(watcher)
+        continue
+      }
       let read = reads.get(group)
-      if (served++ > 0 && (read?.from !== watcher.next || served % this.#watchersPerStep === 0)) yield
-      if (read?.from !== watcher.next)
-        reads.set(group, (read = { from: watcher.next, round: this.#readFew(group, watcher.next) }))
+      if (served++ > 0 && (read?.from !== next || served % this.#watchersPerStep === 0)) yield
+      if (read?.from !== next) {
+        if (receiver.isFull && watcher.busyAt === next) {
+          this.#move(watcher, 'held')
+          continue
+        }
+        reads.set(group, (read = { from: next, round: this.#readFew(group, next) }))
+      }
       const { round } = read
-      let left: number | undefined = watcher.next
-      if (typeof round === 'function') this.#cold.add(round, watcher, round)
+      let left: number | undefined = next
+      if (round?.kind === 'cold') this.#cold.add(round, watcher, round.wait)
       else if (round?.events.length === 0) left = undefined
-      else if (round !== undefined) left = this.#send(watcher, group, round, revision)
-      if (!advance(watcher, left ?? revision + 1)) continue
+      else if (round !== undefined)
+        left = this.#send(watcher, group, round, watcher.keepsUp ? undefined : revision)
+      // A resync can lower the store's revision.
+      if (!advance(watcher, left ?? Math.max(next, revision + 1))) continue
+      if (watcher.next > next) {
+        watcher.coldTries = 0
+        this.#pin.moved()
+      }
       if (watcher.coldTasks > 0 && ++watcher.coldTries < COLD_TRIES_MAX) continue
-      this.#added.delete(watcher)
-      if (left === undefined) this.#sync(watcher)
-      else if (round === undefined) this.#gathered.add(watcher)
-      else this.#postpone(watcher)
+      if (left === undefined) this.#move(watcher, 'synced')
+      else if (watcher.next > receiver.barrier) this.#move(watcher, 'paused')
+      else if (round !== undefined && receiver.isFull) this.#move(watcher, 'held')
+      else this.#queueForHistory(watcher)
     }
+    this.#hasArrivals = false
   }
 
-  #readFew(group: WatchGroup, from: number): Round | Wait | undefined {
+  /** For a watcher that the index cannot serve. */
+  #queueForHistory(watcher: Watcher): void {
+    const gathers = watcher.graceMs === 0 && watcher.coldTasks === 0 && this.#gathered.isBurst
+    this.#move(watcher, gathers ? 'gathered' : 'waiting')
+  }
+
+  #readFew(group: WatchGroup, from: number): Lookup {
     const limits = { changesMax: this.#scheduler.limits.largeRows / 4, bytesMax: SPAN_LIMITS.bytesMax }
-    const changes = this.#store.readFewChanges(group.range, from, limits)
-    if (!Array.isArray(changes)) return changes
-    return { events: changes.map((change) => new WatchEvent(change.revision, change)), batches: [] }
+    const few = this.#store.readFewChanges(group.range, from, limits)
+    if (few?.kind !== 'changes') return few
+    return {
+      kind: 'round',
+      events: few.changes.map((change) => new WatchEvent(change.revision, change)),
+      batches: [],
+    }
   }
 
   /** Starts the catch-up task: its first step runs now, and the rest in the scheduler. */
@@ -433,12 +500,9 @@ export class WatchHub {
       if (round !== undefined && round.events.length >= EVENTS_PER_STEP) watcher.busyAt = to
       watcher.waitsSinceSpan = this.#span
       this.#pin.moved()
-      if (left !== undefined && watcher.receiver.isFull) {
-        this.#removeWaiting(watcher)
-        this.#hold(watcher)
-      } else if (watcher.next > this.#store.revision) {
-        this.#sync(watcher)
-      }
+      if (left !== undefined && watcher.receiver.isFull) this.#move(watcher, 'held')
+      else if (watcher.next > this.#store.revision) this.#move(watcher, 'synced')
+      else if (watcher.next > watcher.receiver.barrier) this.#move(watcher, 'paused')
     }
   }
 
@@ -452,6 +516,8 @@ export class WatchHub {
   #sendLarge(watcher: Watcher, group: WatchGroup, large: LargeRound): number | undefined {
     if (watcher.next > large.revision) return undefined
     const batch = large.batchOf(group, watcher)
+    if (batch?.isCatchUp === true) this.liftBarrier(watcher.receiver)
+    if (large.revision > watcher.receiver.barrier) return large.revision
     if (batch === undefined || (batch.count > 0 && watcher.receiver.isFull)) return large.revision
     if (!isReadyFor(watcher.receiver, batch)) return large.revision
     this.#sendBatch(watcher, batch.isTooLarge ? undefined : batch)
@@ -475,10 +541,9 @@ export class WatchHub {
         this.remove(watcher)
         watcher.receiver.compacted(watcher, compactedRevision)
       } else if (watcher.next > revision) {
-        if (advance(watcher, watcher.next)) this.#sync(watcher)
+        if (advance(watcher, watcher.next)) this.#move(watcher, 'synced')
       } else if (watcher.receiver.isFull && watcher.busyAt === watcher.next) {
-        this.#removeWaiting(watcher)
-        this.#hold(watcher)
+        this.#move(watcher, 'held')
       } else if (this.#cold.isReady(watcher)) {
         const rank = isOldest ? watcher.next : watcher.waitsSinceSpan
         if (rank >= rankMin || watcher.next > this.#store.readableUntil(watcher.next)) continue
@@ -523,7 +588,7 @@ export class WatchHub {
   }
 
   /**
-   * Sends a watcher its outstanding events of the round, until its receiver is full, it is removed, or it has to wait for a `prev_kv`.
+   * Sends a watcher its outstanding events of the round, until it is removed, or meets a full receiver, a barrier or a cold `prev_kv`.
    *
    * @param revision see `encodeBatchInSteps`
    * @returns the revision of the first unsent event, if any
@@ -531,23 +596,40 @@ export class WatchHub {
   #send(watcher: Watcher, group: WatchGroup, round: Round, revision: number | undefined): number | undefined {
     const { events } = round
     const { next, wants, receiver } = watcher
+    if (revision !== undefined) this.liftBarrier(receiver)
+    if (events[events.length - 1]!.revision > receiver.barrier)
+      return this.#sendUntilBarrier(watcher, group, round)
     const batches = batchesOf(round, watcher)
     let from = next <= events[0]!.revision ? 0 : events.findIndex((event) => event.revision >= next)
     for (let i = 0; from >= 0 && from < events.length && watcher.group === group; i++) {
       if (receiver.isFull && (batches[i] === undefined || receiver.takesAgain?.(batches[i]!) !== true))
         return events[from]!.revision
-      const batch = batches[i] ?? encodeBatch(events, from, wants, revision, this.#store)
-      if (typeof batch === 'function') {
-        this.#cold.add(events[from]!, watcher, batch)
-        return events[from]!.revision
+      if (batches[i] === undefined) {
+        const encoded = encodeBatch(events, from, wants, revision, this.#store)
+        if (encoded.kind === 'cold') {
+          this.#cold.add(events[from]!, watcher, encoded.wait)
+          return events[from]!.revision
+        }
+        batches[i] = encoded.batch
       }
-      batches[i] = batch
+      const batch = batches[i]
       if (batch !== undefined && !isReadyFor(receiver, batch)) return events[from]!.revision
       this.#sendBatch(watcher, batch)
       if (batch === undefined) break
       from = batch.to
     }
     return undefined
+  }
+
+  /** Like `#send`, for a round that extends beyond the barrier. Its shared batches may do so too, and are not used. */
+  #sendUntilBarrier(watcher: Watcher, group: WatchGroup, { events }: Round): number | undefined {
+    const { barrier } = watcher.receiver
+    const end = events.findIndex(({ revision }) => revision > barrier)
+    const left =
+      end > 0
+        ? this.#send(watcher, group, { events: events.slice(0, end), batches: [] }, undefined)
+        : undefined
+    return watcher.group === group ? (left ?? Math.max(watcher.next, events[end]!.revision)) : undefined
   }
 
   /** @param batch undefined if it is too large to be sent */
@@ -563,67 +645,49 @@ export class WatchHub {
 
   // ---- states
 
-  #addSynced(watcher: Watcher): void {
-    watcher.state = 'synced'
-    watcher.group!.addSynced(watcher)
+  /** The only place where a watcher changes its state. */
+  #move(watcher: Watcher, to: WatcherState): void {
+    const { state: from, receiver } = watcher
+    const group = watcher.group!
+    if (!TRANSITIONS[from].includes(to)) invariant(false, `a watcher that is ${from} does not become ${to}`)
+    if (from === 'synced') {
+      if (this.#nextRecipient === watcher) this.#nextRecipient = watcher.older
+      group.removeSynced(watcher)
+    } else if (isBehind(from)) {
+      invariant(this.#queues[from].delete(watcher), 'a watcher is in the queue of its state')
+      this.behind--
+      receiver.behind--
+      this.#pin.moved()
+    }
+    watcher.state = to
+    if (isBehind(to)) {
+      this.#queues[to].add(watcher)
+      this.behind++
+      receiver.behind++
+      watcher.waitsSinceSpan = this.#span
+      if (to === 'lookup' || to === 'waiting') this.#schedule()
+    } else {
+      watcher.graceMs = 0
+      if (to === 'synced') group.addSynced(watcher)
+    }
+    if (isBehind(from) && from !== 'paused' && receiver.isCaughtUp) receiver.caughtUp?.()
   }
 
-  #removeSynced(watcher: Watcher, group: WatchGroup): void {
-    if (this.#nextRecipient === watcher) this.#nextRecipient = watcher.older
-    group.removeSynced(watcher)
-  }
-
-  #addBehind(watcher: Watcher): void {
-    this.behind++
-    watcher.receiver.behind++
-  }
-
-  #removeBehind(watcher: Watcher): void {
-    const { state, receiver } = watcher
-    if (state === 'waiting') this.#removeWaiting(watcher)
-    else if (state === 'held') this.#held.delete(watcher)
-    watcher.graceMs = 0
-    this.#pin.moved()
-    this.behind--
-    if (--receiver.behind === 0) receiver.caughtUp?.()
-  }
-
-  #unsync(watcher: Watcher, next: number): void {
-    this.#removeSynced(watcher, watcher.group!)
-    this.#addBehind(watcher)
+  /** Starts the grace period of a synced watcher that has not been sent the events from revision `next` on. */
+  #unsync(watcher: Watcher, next: number, isHeld = false): void {
     watcher.next = next
     watcher.graceMs = GRACE_MS
     watcher.lateRevisions = 0
+    if (isHeld) this.#move(watcher, 'held')
+    else this.#queue(watcher)
   }
 
-  #sync(watcher: Watcher): void {
-    this.#removeBehind(watcher)
-    this.#addSynced(watcher)
-  }
-
-  #addWaiting(watcher: Watcher): void {
-    watcher.state = 'waiting'
-    watcher.waitsSinceSpan = this.#span
-    this.#waiting.add(watcher)
-    this.#schedule()
-  }
-
-  #removeWaiting(watcher: Watcher): void {
-    watcher.state = 'moving'
-    if (!this.#waiting.delete(watcher) && !this.#added.delete(watcher)) this.#gathered.delete(watcher)
-    this.#pin.moved()
-  }
-
-  /** For a watcher that `#send` has left events. */
-  #postpone(watcher: Watcher): void {
-    if (watcher.receiver.isFull) this.#hold(watcher)
-    else this.#addWaiting(watcher)
-  }
-
-  #hold(watcher: Watcher): void {
-    watcher.state = 'held'
-    watcher.busyAt = watcher.next
-    this.#held.add(watcher)
+  /** Queues a watcher to catch up, as far as it may. */
+  #queue(watcher: Watcher): void {
+    if (watcher.next > watcher.receiver.barrier) return this.#move(watcher, 'paused')
+    const isLiveWithPrevKv = watcher.graceMs > 0 && (watcher.wants & Wants.prevKv) !== 0
+    watcher.coldTries = 0
+    this.#move(watcher, isLiveWithPrevKv && this.#store.areColdRowsLikely ? 'lookup' : 'waiting')
   }
 }
 
@@ -646,6 +710,7 @@ function* byReceiver(watchers: readonly Watcher[], to: number): Task<Watcher[]> 
 
 /** @returns false if the watcher's receiver has removed it, now or when it was sent its events */
 function advance(watcher: Watcher, next: number): boolean {
+  invariant(next >= watcher.next, 'a watcher never goes back in the history', next)
   watcher.next = next
   if (watcher.group !== undefined) watcher.receiver.advanced?.(watcher)
   return watcher.group !== undefined

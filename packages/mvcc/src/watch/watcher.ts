@@ -2,17 +2,60 @@ import type { KeyRange } from '../index/leaf-ranges.ts'
 import { type LateBatches, type Round, WANTS_END, type WatchBatch, type WatchEvent } from './event.ts'
 
 /**
- * A `synced` watcher has every event so far. A `waiting` one is queued to catch up from the history. A `held` one is
- * behind too, but its receiver is full. `moving` is the transient state between those.
+ * | state | the watcher | leaves when |
+ * | --- | --- | --- |
+ * | `new` | is not in the hub yet | it is added |
+ * | `synced` | has every event so far | it cannot be sent an event now, or the changes are not listed |
+ * | `lookup` | is queued to find its events through the key index | it has them all, they are too many, or its receiver is full |
+ * | `gathered` | waits for other new watchers, to share a pass over the history | their burst ends |
+ * | `waiting` | is queued for a span of the history | it has caught up, or its receiver is full |
+ * | `held` | has a full receiver | the receiver resumes |
+ * | `paused` | has every event up to its receiver's barrier | the barrier is lifted |
+ * | `gone` | was removed | never |
+ *
+ * Waiting for the disk is no state: the watcher keeps its place in its queue, and is passed over (`Watcher.coldTasks`).
  */
-export type WatcherState = 'moving' | 'synced' | 'waiting' | 'held' | 'gone'
+export type WatcherState = 'new' | 'synced' | BehindState | 'gone'
+export type BehindState = 'lookup' | 'gathered' | 'waiting' | 'held' | 'paused'
+
+/** The states that may follow each state. */
+export const TRANSITIONS: Readonly<Record<WatcherState, readonly WatcherState[]>> = {
+  new: ['synced', 'lookup'],
+  synced: ['lookup', 'waiting', 'held', 'paused', 'gone'],
+  lookup: ['synced', 'gathered', 'waiting', 'held', 'paused', 'gone'],
+  gathered: ['waiting', 'gone'],
+  waiting: ['synced', 'held', 'paused', 'gone'],
+  held: ['lookup', 'waiting', 'paused', 'gone'],
+  paused: ['lookup', 'waiting', 'gone'],
+  gone: [],
+}
+
+export function isBehind(state: WatcherState): state is BehindState {
+  return state !== 'synced' && state !== 'new' && state !== 'gone'
+}
+
+/** The watchers of one `BehindState`. A `Set` is one. */
+export interface WatcherQueue {
+  add(watcher: Watcher): void
+  /** @returns whether it was in the queue */
+  delete(watcher: Watcher): boolean
+}
 
 /** Receives the events of several watchers, typically those of one stream, and applies backpressure. */
 export abstract class WatchReceiver {
   /** If set, no new batch is sent until `WatchHub.resume` is called. */
   isFull = false
-  /** The number of its watchers that are waiting or held. */
+  /** The number of its watchers that are behind. */
   behind = 0
+  /** No event after this revision is sent. See `WatchHub.setBarrier`. */
+  barrier = Infinity
+  /** Those of its watchers that are behind only because of the barrier. */
+  readonly paused = new Set<Watcher>()
+
+  /** Whether every watcher is synced or has reached the barrier. */
+  get isCaughtUp(): boolean {
+    return this.behind === this.paused.size
+  }
 
   /** The batch is shared with other receivers. @returns false if the receiver is now full */
   abstract send(watcher: Watcher, batch: WatchBatch): boolean
@@ -35,7 +78,7 @@ export abstract class WatchReceiver {
   takesAgain?(batch: WatchBatch): boolean
   /** Called when a watcher has read more of the history, with or without events, and before it is synced. */
   advanced?(watcher: Watcher): void
-  /** Called when `behind` drops to 0. It must not call the hub synchronously. */
+  /** Called when `isCaughtUp` becomes true. It must not call the hub synchronously. */
   caughtUp?(): void
 }
 
@@ -50,7 +93,7 @@ export class Watcher {
   readonly wants: number
   /** No event before this revision is sent. For an unsynced watcher, all events from it are outstanding. */
   next = 0
-  state: WatcherState = 'moving'
+  state: WatcherState = 'new'
   /**
    * Positive while a formerly synced watcher is behind, and compactions wait for it: how much longer it may be held.
    */
@@ -67,7 +110,7 @@ export class Watcher {
   coldTasks = 0
   /** While this equals `next`, its span of history is known to be cold. */
   coldAt = 0
-  /** How often it has waited for the disk while it was new. */
+  /** How often its lookup has waited for the disk since it last made progress. */
   coldTries = 0
   /** Cleared whenever events are sent. */
   isQuiet = true
