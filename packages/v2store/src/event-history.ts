@@ -1,10 +1,15 @@
-import { historyBytes } from './sizes.ts'
+import { eventBytes, historyBytes } from './sizes.ts'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Event } from './v2-event.ts'
 
 export const HISTORY_CAPACITY = 1000
 /** Older events are evicted early beyond this size. With text values of up to 16 KiB, the history equals etcd's. */
 export const HISTORY_BYTES_MAX = 33 * 1024 * 1024
+
+/** The limit of the evicted events that are kept for a backup. */
+const BACKLOG_BYTES_MAX = 16 * 1024 * 1024
+/** What an event takes on the heap, besides its texts. */
+const EVENT_OVERHEAD_BYTES = 300
 
 /** The raw ring buffer: `size` events, starting at index `front`. */
 export interface EventRing {
@@ -22,6 +27,9 @@ export class EventHistory {
   #front = 0
   #size = 0
   #bytes = 0
+  /** The evicted events that a backup has yet to fetch, oldest first. Undefined before `keepAfter`, and once they are too many. */
+  #backlog: V2Event[] | undefined
+  #backlogBytes = 0
 
   /** @param events oldest first; the oldest are dropped if they exceed the limits */
   constructor(events: readonly V2Event[] = []) {
@@ -33,6 +41,7 @@ export class EventHistory {
     this.#bytes += bytes
     while (this.#size === HISTORY_CAPACITY || (this.#size > 0 && this.#bytes > HISTORY_BYTES_MAX)) {
       this.#bytes -= this.#sizes[this.#front]!
+      if (this.#backlog !== undefined) this.#keep(this.#ring[this.#front]!)
       this.#ring[this.#front] = undefined
       this.#front = (this.#front + 1) % HISTORY_CAPACITY
       this.#size--
@@ -42,10 +51,24 @@ export class EventHistory {
     this.#sizes[back] = bytes
   }
 
+  /** Keeps the events after `index` beyond the capacity, for `after` alone. */
+  keepAfter(index: number): void {
+    const backlog = this.#backlog ?? []
+    this.#backlog = []
+    this.#backlogBytes = 0
+    for (const event of backlog) if (event.node.modifiedIndex > index) this.#keep(event)
+  }
+
+  #keep(event: V2Event): void {
+    this.#backlogBytes += eventBytes(event) + EVENT_OVERHEAD_BYTES
+    if (this.#backlogBytes > BACKLOG_BYTES_MAX) this.#backlog = undefined
+    else this.#backlog!.push(event)
+  }
+
   /** The events after `index`, oldest first; undefined if some may have been dropped. */
   after(index: number): V2Event[] | undefined {
-    if (index + 1 < (this.#at(0)?.node.modifiedIndex ?? Infinity)) return undefined
-    const events = Array.from({ length: this.#size }, (_, i) => this.#at(i)!)
+    const events = (this.#backlog ?? []).concat(Array.from({ length: this.#size }, (_, i) => this.#at(i)!))
+    if (index + 1 < (events[0]?.node.modifiedIndex ?? Infinity)) return undefined
     return events.filter(({ node }) => node.modifiedIndex > index)
   }
 

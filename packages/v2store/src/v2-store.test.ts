@@ -313,3 +313,18 @@ void test('a watch finds past events on both sides of skipped indexes', () => {
   })
   assert.deepEqual(found, [1, 2, 51, 51, 52, undefined])
 })
+
+void test('the events that a backup needs outlast the history of watches, up to a limit', () => {
+  const store = new V2Store({ nowNs: () => 0n })
+  const write = (count: number, value: string): void => {
+    for (let i = 0; i < count; i++) store.set('/1/key', { value })
+  }
+  write(1, '')
+  store.keepEventsAfter(1)
+  write(5000, 'small')
+  assert.equal(store.eventsAfter(1)?.length, 5000)
+  store.keepEventsAfter(2001)
+  assert.deepEqual([store.eventsAfter(2000), store.eventsAfter(2001)?.length], [undefined, 3000])
+  write(5000, 'large'.repeat(2000))
+  assert.equal(store.eventsAfter(2001), undefined)
+})

@@ -92,6 +92,11 @@ export class V2Store {
     return index === this.#index ? [] : this.#history.after(index)
   }
 
+  /** Lets `eventsAfter` reach back to `index` for longer than watches can, within a limit. A backup needs that during a long download. */
+  keepEventsAfter(index: number): void {
+    this.#history.keepAfter(index)
+  }
+
   get stats(): Readonly<V2Stats> {
     return { ...this.#stats, watchers: this.#hub.size }
   }

@@ -222,6 +222,32 @@ void test('a continuous backup restores the v2 keys of a time, a revision and th
   await assertRestores(await keysOf(server))
 })
 
+void test('the advice for a time that a stopped backup has missed leaves out the later v2 changes', async (t) => {
+  const server = await ServerProcess.start(t)
+  const folder = makeTempDir(t)
+  const backUp = async (): Promise<void> => {
+    const now = new Date().toISOString()
+    const backup = new RunningCtl(t, ctlOf(server), ['snapshot', 'save', '--every=1h', folder])
+    const facts = () => backupFactsOf(folder).catch(() => undefined)
+    await eventually('a recovery point', 60_000, async () => ((await facts())?.time ?? '') > now || undefined)
+    await backup.end('SIGTERM')
+  }
+  await v2(server, 'PUT', 'keys/color?value=blue')
+  await backUp()
+  const missedMs = Date.now()
+  await v2(server, 'DELETE', 'keys/color')
+  await eventually(
+    'a gap beyond the accuracy of --time',
+    60_000,
+    () => Date.now() > missedMs + 1500 || undefined,
+  )
+  await backUp()
+  const flags = [`--time=${new Date(missedMs).toISOString()}`, `--data-dir=${join(makeTempDir(t), 'data')}`]
+  const { stderr } = await runTool(utl, 'snapshot', 'restore', folder, ...flags)
+  const [, advised] = /(\S+) restores the state before them/.exec(stderr)!
+  assert.equal((await v2(await restored(t, folder, advised!), 'GET', 'keys/color')).node?.value, 'blue')
+})
+
 void test('a continuous backup notices a restore that has changed only the v2 store', async (t) => {
   const folder = makeTempDir(t)
   const [file, backups, dataDir] = [join(folder, 'empty.db'), join(folder, 'backups'), join(folder, 'data')]

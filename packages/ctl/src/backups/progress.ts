@@ -7,7 +7,6 @@ import type { V2Poll } from './v2-poll.ts'
 
 /** A restore to a time needs a progress record in the second before the next change. This leaves room for latency. */
 const PROGRESS_EVERY_MS = 250
-const BUSY_EVERY_MS = 10
 
 /**
  * Waits until the backup has all changes that the cluster has now, and writes a progress record.
@@ -40,5 +39,5 @@ export async function recordProgress(keeping: Keeping, v2: V2Poll): Promise<void
       // The next poll makes the same call, and reports the failure.
       if (error instanceof OtherClusterError) throw error
     }
-  } while (await systemClock.sleep(v2.isBusy ? BUSY_EVERY_MS : PROGRESS_EVERY_MS, keeping.signal))
+  } while (await systemClock.sleep(PROGRESS_EVERY_MS, keeping.signal))
 }

@@ -8,16 +8,12 @@ import { OtherClusterError, checkCluster } from './one-cluster.ts'
 
 /** Calls are spread over the members, and share their turns with others. This many reach each member in practice. */
 const ATTEMPTS_PER_ENDPOINT = 3
-/** A member keeps 1,000 changes, and sends its whole store to a poll that has missed more. */
-const BUSY_CHANGES = 20
 
 /** The v2 store is behind the backups, so the cluster has been restored, even if its v3 data does not show that. */
 export class V2WentBackError extends OtherClusterError {}
 
 /** Fetches the changes of the v2 store, which no watch reports. Members of etcd cannot supply them. */
 export class V2Poll {
-  /** Whether the store changes so fast that the next poll should not wait. */
-  isBusy = false
   readonly #keeping: Keeping
   #isUnimplemented = false
 
@@ -37,11 +33,8 @@ export class V2Poll {
     let failure: unknown
     for (let left = ATTEMPTS_PER_ENDPOINT * client.endpoints.length; left > 0;) {
       try {
-        const changes = await this.#request(whole)
-        this.isBusy = changes !== undefined && changes.index - changes.afterIndex > BUSY_CHANGES
-        return changes
+        return await this.#request(whole)
       } catch (error) {
-        this.isBusy = false
         if (signal.aborted || error instanceof OtherClusterError) throw error
         const isUnimplemented = error instanceof RpcError && error.code === Code.Unimplemented
         if (!isUnimplemented) failure = error

@@ -23,6 +23,10 @@ import { warnOfLaterEntries } from './later-entries.ts'
 import { inputName, streamedInput } from './snapshot-input.ts'
 import { loggerOf } from '../connection/logger.ts'
 
+/** Members that are restored separately cannot go by the clock. */
+const REPEATED =
+  '; if the cluster has already been restored since this snapshot, restart the clients that cache or watch keys'
+
 /**
  * Implements `snapshot restore` for both etcdctl and etcdutl.
  *
@@ -57,7 +61,7 @@ export async function restoreFromFile(invocation: Invocation): Promise<void> {
       options.logger.info(
         'bumped the revision and compacted the history, so that clients notice the restore',
         {
-          advice: 'to keep the history, restore all members with --bump-revision=0',
+          advice: `to keep the history, restore all members with --bump-revision=0${members.length === 1 ? '' : REPEATED}`,
         },
       )
     // The clock gives a single member a new ID.

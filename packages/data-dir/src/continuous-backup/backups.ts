@@ -151,7 +151,8 @@ export class Backups {
       const { revision, timeMs } = point
       const text = `the backups do not cover the changes after revision ${revision}, ${timeText(timeMs)}`
       const cause = point.untilMs === Infinity ? '' : ', or do not show when they were made'
-      return this.#missing(`${text}${cause}${corruption}; --rev=${revision} restores the state before them`)
+      const flag = point.hasLaterV2 ? `--time=${new Date(timeMs).toISOString()}` : `--rev=${revision}`
+      return this.#missing(`${text}${cause}${corruption}; ${flag} restores the state before them`)
     }
     const first = this.snapshots.find(({ name }) => this.#isIntact.get(name) !== false)
     if (first === undefined) return this.#missing(`${this.store.place} has no complete backup${corruption}`)

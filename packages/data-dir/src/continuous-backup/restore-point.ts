@@ -39,6 +39,8 @@ export interface RestorePoint {
   readonly isTarget: boolean
   /** Whether the target time was matched on the assumption that the backup had not fallen behind. */
   readonly isTimeAssumed: boolean
+  /** Whether v2 changes at `revision` are excluded. Only a time can select such a state. */
+  readonly hasLaterV2: boolean
   /** What could not be read on the way. It cost no change to a key up to `revision`. */
   readonly faults: readonly ChangeFault[]
 }
@@ -80,7 +82,8 @@ export function rollForward(snapshot: BackupFile, chain: ChangeChain, target: Re
   }
   const timeMs = isTarget && target.timeMs !== undefined ? untilMs : completeMs || snapshot.timeMs
   const isTimeAssumed = next?.olderFileMs !== undefined
-  return { revision, timeMs, snapshot, hasChanges, untilMs, isTarget, isTimeAssumed, faults }
+  const hasLaterV2 = next?.revision === revision
+  return { revision, timeMs, snapshot, hasChanges, untilMs, isTarget, isTimeAssumed, hasLaterV2, faults }
 }
 
 /** Whether a change after `revision` is dated before `timeMs`. If the clock was set back, it can follow later times. */

@@ -26,3 +26,10 @@ void test('another token gives other revisions, below those of the clock', () =>
   assert.ok(Math.abs(first - second) >= 1e9 && Math.min(first, second) > 1e9)
   assert.ok(Math.max(first, second) < firstRevisionAfter(7, Date.UTC(2026, 0)))
 })
+
+void test('the clock overtakes a restore of several members within half a day', () => {
+  const nowMs = Date.UTC(2027, 0)
+  const snapshot = firstRevisionAfter(7, nowMs)
+  for (const token of ['first', 'second', 'third'])
+    assert.ok(firstRevisionFor(snapshot, token) < firstRevisionAfter(snapshot, nowMs + 12 * 3_600_000))
+})

@@ -15,8 +15,10 @@ const REVISIONS_PER_MS = 50
  * number, and would round every revision of the restored cluster.
  */
 const CLOCK_REVISION_MAX = 9e13
-/** The clock has been beyond this many bumps since August 2025, so a later restore by the clock starts higher. */
+/** A token chooses one of this many bumps. */
 const TOKEN_BUMPS = 1000
+/** The clock has been beyond twice this revision since April 2026. */
+const BELOW_CLOCK = TOKEN_BUMPS * SKIPPED_REVISIONS
 
 /**
  * For a restore that one member decides. If every volume is lost, only the time tells two restores of one backup apart, so
@@ -38,6 +40,8 @@ export function firstRevisionAfter(highest: number, wallMs: number): number {
  * @param token `--initial-cluster-token`
  */
 export function firstRevisionFor(revision: number, token: string): number {
-  const bumps = 1 + (createHash('sha256').update(token).digest().readUInt32BE() % TOKEN_BUMPS)
-  return revision + bumps * SKIPPED_REVISIONS
+  const choice = createHash('sha256').update(token).digest().readUInt32BE() % TOKEN_BUMPS
+  // A revision that follows the clock must not run far ahead of it, or a later restore by the clock would start lower.
+  const spacing = revision < BELOW_CLOCK ? SKIPPED_REVISIONS : SKIPPED_REVISIONS / TOKEN_BUMPS
+  return revision + SKIPPED_REVISIONS + choice * spacing
 }

@@ -66,7 +66,7 @@ const REVISION_MAX = 2 ** 53 - 2 ** 48
 
 /**
  * Creates the data directory of one member of a new cluster from a snapshot. Both etcd and etcd-ts can start on it,
- * except that etcd 3.6 and later reject v2 data.
+ * except that etcd 3.6 rejects v2 data.
  *
  * @throws Error with etcd's text, BackendError
  */
@@ -183,7 +183,10 @@ async function startOf(options: RestoreOptions, { old, bump }: Revisions): Promi
   const { members, firstRevision, v2Store, replacedIds = [], logger } = options
   const store = await oldV2Store(options)
   if (holdsV2Data(store))
-    logger.info('restoring the v2 keys, users and roles; etcd 3.6 and later cannot start on them', {})
+    logger.info(
+      'restoring the v2 keys, users and roles; etcd 3.6 cannot start on them, and 3.7 ignores them',
+      {},
+    )
   const isLikeEtcd = firstRevision === undefined && store.index === 0
   if (bump > 0 && !isLikeEtcd) {
     // A snapshot of an empty store has no index. After an earlier restore, that was close to the revision.
