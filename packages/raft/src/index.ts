@@ -1,6 +1,7 @@
 export { isPeerMessage } from './admission.ts'
 export type { Effects, ReadResult, Warning, Write } from './effects.ts'
 export { InvariantError } from './invariant.ts'
+export { CHANGE_OVERRUN_MAX } from './leader/leader.ts'
 export { type DriverLog, type LogPosition, RaftLog } from './log/raft-log.ts'
 export type { Membership } from './membership.ts'
 export {

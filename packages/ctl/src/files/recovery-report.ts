@@ -85,7 +85,7 @@ function mayMissWrites({ certainty: { voters, needed, whole } }: RecoveryPlan): 
 }
 
 function certaintyOf(plan: RecoveryPlan): string {
-  const { voters, needed, whole, unused } = plan.certainty
+  const { voters, needed, whole, unused, changeIndex, isHidden } = plan.certainty
   const found = `the logs of ${whole} of ${voters} voters are present and intact`
   if (!mayMissWrites(plan)) return `No acknowledged write is missing: ${found}.`
   if (unused?.log !== undefined) {
@@ -95,9 +95,19 @@ function certaintyOf(plan: RecoveryPlan): string {
       `It needs a database that ends between entries ${snapshot.index} and ${last.index}: add the directory of a member that has one.`
     )
   }
-  return voters === 0
-    ? 'Acknowledged writes may be missing: no directory records the membership.'
-    : `Acknowledged writes may be missing: ${found}, and ${needed} are needed to be certain.`
+  if (voters === 0) return 'Acknowledged writes may be missing: no directory records the membership.'
+  const advice =
+    "Add another voter's directory if there is one. Otherwise check the last writes that clients made, and repeat those that are missing."
+  if (changeIndex === undefined)
+    return `Acknowledged writes may be missing: ${found}, and ${needed} are needed to be certain.\n${advice}`
+  const [change, logs] = isHidden
+    ? [`the log starts after entry ${changeIndex}, and may hide a recent change of voters`, `${whole} voters`]
+    : [`the voters changed recently, at entry ${changeIndex}`, `${whole} of those ${voters} voters`]
+  return (
+    `Acknowledged writes may be missing: ${change}.\n` +
+    `If the leader failed before it applied that change, the previous voters may have acknowledged writes after entry ${plan.last.index}. ` +
+    `The logs of ${logs} are present and intact, and ${needed} are needed to be certain.\n${advice}`
+  )
 }
 
 /** `etcdutl` performs the first step, and the operator the rest. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { raftpb } from '@etcd-ts/api'
+import { CHANGE_OVERRUN_MAX } from '@etcd-ts/raft'
 import { type Member, memberJson } from '../members/member.ts'
 import { dataPaths } from '../paths.ts'
 import { planRecovery } from './plan.ts'
@@ -20,6 +21,11 @@ function addition(index: number, id: bigint): raftpb.Entry {
   return { type: raftpb.EntryType.EntryConfChange, index, term: 2, data }
 }
 
+function removal(index: number, nodeId: bigint): raftpb.Entry {
+  const data = raftpb.ConfChange.encode({ type: raftpb.ConfChangeType.ConfChangeRemoveNode, nodeId })
+  return { type: raftpb.EntryType.EntryConfChange, index, term: 2, data }
+}
+
 /** A directory by what it holds, as `INDEX/TERM`. The log begins after the snapshot, and all its entries are of one term. */
 function survey(
   id: bigint,
@@ -29,13 +35,16 @@ function survey(
     isIntact = true,
     db,
     changes = [],
-  }: { log?: string; snapshot?: string; isIntact?: boolean; db?: string; changes?: raftpb.Entry[] },
+    commit = 0,
+    voters = [1n, 2n, 3n],
+    firstVoters = voters,
+  }: { log?: string; snapshot?: string; isIntact?: boolean; db?: string; changes?: raftpb.Entry[]; commit?: number; voters?: bigint[]; firstVoters?: bigint[] },
 ): Survey {
   const place = (text: string): { index: number; term: number } => {
     const [index = 0, term = 0] = text.split('/').map(Number)
     return { index, term }
   }
-  const members = [member(1n), member(2n), member(3n), member(4n, true)]
+  const members = [...voters.map((voter) => member(voter)), member(4n, true)]
   return {
     paths: dataPaths(`m${id}`),
     log:
@@ -47,7 +56,7 @@ function survey(
             snapshot: place(snapshot),
             last: place(log),
             terms: [{ index: place(snapshot).index + 1, term: place(log).term }],
-            memberChanges: changes,
+            history: { start: place(snapshot), confState: { voters: db === undefined && snapshot === '0/0' ? [] : firstVoters, learners: [] }, changes, commit },
             isIntact,
           },
     database:
@@ -173,6 +182,32 @@ for (const { name, surveys, from, log, database, isCertain } of [
   })
 }
 
+const SETTLED = 10 + CHANGE_OVERRUN_MAX
+const removed = { firstVoters: [1n, 2n, 3n], changes: [removal(10, 3n)] }
+const ending = (index: number, term = 2) => ({ log: `${index}/${term}`, db: `${index}/${term}` })
+
+// Member 1 is the only survivor of the voters 1 and 2. `doubt` is the index of the change that leaves one.
+// prettier-ignore
+for (const [name, directory, doubt] of [
+  ['one of two founders has every write', ending(12), undefined],
+  ['the voters before a removal may have acknowledged writes', { ...removed, ...ending(10) }, 10],
+  ['later writes do not show that the leader has applied a removal', { ...removed, ...ending(SETTLED - 1) }, 10],
+  ['nor does an election', { ...removed, ...ending(12, 3) }, 10],
+  ['enough committed entries settle a removal', { ...removed, ...ending(SETTLED) }, undefined],
+  ['entries that are not committed do not', { ...removed, log: `${SETTLED}/2`, db: '10/2' }, 10],
+  ['a later change that is committed settles a removal', { ...removed, changes: [removal(10, 3n), removal(11, 9n)], log: '11/2', db: '10/2', commit: 11 }, undefined],
+  ['one that is not committed does not', { ...removed, changes: [removal(10, 3n), removal(11, 9n)], log: '11/2', db: '10/2' }, 10],
+  ['the only voter before an addition has every write', { firstVoters: [1n], changes: [addition(10, 2n)], ...ending(10) }, undefined],
+  ['the added voter may lack some', { firstVoters: [2n], changes: [addition(10, 1n)], ...ending(10) }, 10],
+  ['a snapshot may hide a change', { snapshot: '10/2', ...ending(12) }, 10],
+  ['enough committed entries settle what a snapshot hides', { snapshot: '10/2', ...ending(SETTLED) }, undefined],
+] satisfies Array<[string, Parameters<typeof survey>[1], number | undefined]>) {
+  void test(name, () => {
+    const { whole, needed, changeIndex } = planRecovery([survey(1n, { voters: [1n, 2n], ...directory })]).certainty
+    assert.deepEqual([whole >= needed, changeIndex], [doubt === undefined, doubt])
+  })
+}
+
 void test('directories of different clusters are not mixed, and empty ones are no use', () => {
   const [one, other] = [survey(1n, { log: '9/2' }), survey(2n, { log: '9/2' })]
   const stranger = { ...other, log: { ...other.log!, clusterId: 8n } }
@@ -181,10 +216,7 @@ void test('directories of different clusters are not mixed, and empty ones are n
 })
 
 void test('the last voter stays a member, because the log can contain its rejected removal', () => {
-  const changes = [2n, 3n, 1n].map((nodeId, i) => {
-    const data = raftpb.ConfChange.encode({ type: raftpb.ConfChangeType.ConfChangeRemoveNode, nodeId })
-    return { type: raftpb.EntryType.EntryConfChange, index: 9 + i, term: 2, data }
-  })
+  const changes = [2n, 3n, 1n].map((id, i) => removal(9 + i, id))
   const plan = planRecovery([survey(1n, { log: '11/2', db: '8/2', changes })])
   assert.deepEqual([plan.survivor?.id, plan.members.map(({ id }) => id)], [1n, [1n, 4n]])
 })

@@ -1,10 +1,10 @@
 import type { Member } from '../members/member.ts'
 import type { LogPosition } from '../log/stored-log.ts'
-import { type Membership, membershipsOf } from './memberships.ts'
+import { type Memberships, type VoterSet, membershipsOf } from './memberships.ts'
 import type { Survey, SurveyedDatabase, SurveyedLog } from './survey.ts'
 
 /** The latest state that can be recovered from some data directories of a cluster that has lost its quorum. */
-export interface RecoveryPlan {
+export interface RecoveryPlan extends Memberships {
   readonly from: Survey
   /** The directory whose WAL is used; undefined if no WAL continues from `database`. */
   readonly log: Survey | undefined
@@ -12,18 +12,17 @@ export interface RecoveryPlan {
   readonly database: Survey | undefined
   /** The last entry of the recovered state. */
   readonly last: LogPosition
-  /** The members of the old cluster, as of the recovered state. */
-  readonly members: readonly Member[]
   /**
    * The member whose name and URLs the new cluster starts with: that of `from`, or any voter if that one is unknown or
    * has been removed. Undefined if the membership is unknown.
    */
   readonly survivor: Member | undefined
+  /** For the first of `voterSets` that has too few logs, or else for the latest voters. */
   readonly certainty: Certainty
 }
 
 /** Whether the state includes every acknowledged write. Each such write is in the WALs of a quorum. */
-export interface Certainty {
+export interface Certainty extends Omit<VoterSet, 'ids'> {
   /** 0 if the membership is unknown. */
   readonly voters: number
   /** The number of intact voter WALs needed to intersect every quorum. */
@@ -49,16 +48,18 @@ export function planRecovery(surveys: readonly Survey[]): RecoveryPlan {
     const faults = surveys.flatMap((survey) => survey.faults.map((fault) => `\ncorrupt: ${fault}`))
     throw new Error(`none of the directories has a log or a database that can be used${faults.join('')}`)
   }
-  const memberships = membershipsOf(surveys, best.log)
-  const members = memberships.at(-1)!.toSorted((a, b) => (a.name < b.name ? -1 : 1))
-  // Any of these memberships may have acknowledged writes, so report the least certain.
-  const certainties = memberships.map((membership) => certaintyOf(surveys, membership, best.last))
+  const databases = surveys.flatMap(({ database }) => database ?? [])
+  const newest = databases.toSorted((a, b) => b.applied.index - a.applied.index)[0]
+  const { members: unsorted, voterSets } = membershipsOf(newest, best.log?.log?.history)
+  const members = unsorted.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  const certainties = voterSets.map((voters) => certaintyOf(surveys, voters, best.last))
   const { log } = best.from
   return {
     ...best,
     members,
+    voterSets,
     survivor: members.find(({ id }) => id === log?.memberId) ?? members.find(({ isLearner }) => !isLearner),
-    certainty: certainties.findLast(({ whole, needed }) => whole < needed) ?? certainties.at(-1)!,
+    certainty: certainties.find(({ whole, needed }) => whole < Math.max(needed, 1)) ?? certainties[0]!,
   }
 }
 
@@ -120,8 +121,8 @@ function requireOneCluster(surveys: readonly Survey[]): void {
 }
 
 /** @param last the last entry of the state */
-function certaintyOf(surveys: readonly Survey[], members: Membership, last: LogPosition): Certainty {
-  const voters = new Set(members.filter(({ isLearner }) => !isLearner).map(({ id }) => id))
+function certaintyOf(surveys: readonly Survey[], { ids, ...origin }: VoterSet, last: LogPosition): Certainty {
+  const voters = new Set(ids)
   const whole = new Set<bigint>()
   let unused: Survey | undefined
   for (const survey of surveys) {
@@ -131,5 +132,5 @@ function certaintyOf(surveys: readonly Survey[], members: Membership, last: LogP
     if (log.isIntact && voters.has(log.memberId) && !isAhead(log.last, last)) whole.add(log.memberId)
   }
   // A quorum has floor(n / 2) + 1 voters, so any ceil(n / 2) voters include one of them.
-  return { voters: voters.size, needed: Math.ceil(voters.size / 2), whole: whole.size, unused }
+  return { ...origin, voters: voters.size, needed: Math.ceil(voters.size / 2), whole: whole.size, unused }
 }

@@ -2,6 +2,7 @@ import { etcdserverpb, raftpb } from '@etcd-ts/api'
 import { type RowReader, readConsistentIndex } from '@etcd-ts/backend'
 import { DamagedRowsError, hashStoredHistory } from '@etcd-ts/mvcc'
 import { messageOf, systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
+import { CHANGE_OVERRUN_MAX } from '@etcd-ts/raft'
 import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { formatOf } from '../database/copy-database.ts'
 import { inspectDatabase } from '../database/inspect-database.ts'
@@ -22,10 +23,21 @@ export interface SurveyedLog {
   readonly last: LogPosition
   /** The first entry of each term after the snapshot. */
   readonly terms: readonly LogPosition[]
-  /** Its configuration changes. */
-  readonly memberChanges: readonly raftpb.Entry[]
+  readonly history: LogHistory
   /** Whether no entries are lost at its end. */
   readonly isIntact: boolean
+}
+
+/** What a WAL says about the membership. */
+export interface LogHistory {
+  /** The snapshot from which it is known, which may precede the one from which the log is applied. */
+  readonly start: LogPosition
+  /** The members at `start`. */
+  readonly confState: { readonly voters: readonly bigint[]; readonly learners: readonly bigint[] }
+  /** The configuration changes after `start`. */
+  readonly changes: readonly raftpb.Entry[]
+  /** The commit index that it records, which may lag. */
+  readonly commit: number
 }
 
 /** A member's database, which may lag behind its WAL. */
@@ -116,8 +128,20 @@ function surveyLog(
     snapshot: restored ?? pointOf(snapshot),
     last,
     terms,
-    memberChanges: entries.filter(({ type }) => type === raftpb.EntryType.EntryConfChange),
+    history: historyOf(paths, log),
     isIntact: log.isIntact && !isCut,
+  }
+}
+
+/** Reads back past recent snapshots, which could hide a change that is not settled (see `memberships.ts`). */
+function historyOf(paths: DataPaths, log: SalvagedLog): LogHistory {
+  const commit = log.hardState?.commit ?? 0
+  const { snapshot, entries } = extendBack(paths, log, commit - CHANGE_OVERRUN_MAX)
+  return {
+    start: pointOf(snapshot),
+    confState: snapshot?.metadata?.confState ?? { voters: [], learners: [] },
+    changes: entries.filter(({ type }) => type === raftpb.EntryType.EntryConfChange),
+    commit,
   }
 }
 
@@ -126,22 +150,26 @@ function surveyLog(
  * member's database.
  */
 function longestLog(paths: DataPaths, applied: number, onFault: (fault: string) => void): SalvagedLog {
-  const attempt = (limit: number, tell: (fault: string) => void): SalvagedLog | undefined => {
-    try {
-      return salvageLog(systemDisk, paths, limit, tell)
-    } catch {
-      return undefined // the WAL may be readable from a later snapshot
-    }
+  return (
+    attemptLog(paths, applied, onFault) ?? extendBack(paths, salvageLog(systemDisk, paths, Infinity, onFault), 0)
+  )
+}
+
+/** Reads `log` from earlier snapshots, for as long as it stays intact and starts after `index`. */
+function extendBack(paths: DataPaths, log: SalvagedLog, index: number): SalvagedLog {
+  if (log.snapshotIndex <= Math.max(index, 0)) return log
+  const earlier = attemptLog(paths, log.snapshotIndex - 1, () => undefined)
+  // A snapshot from the leader leaves a gap.
+  const isWhole = earlier?.isIntact === true && lastEntryOf(earlier).index === lastEntryOf(log).index
+  return isWhole ? extendBack(paths, earlier, index) : log
+}
+
+function attemptLog(paths: DataPaths, limit: number, onFault: (fault: string) => void): SalvagedLog | undefined {
+  try {
+    return salvageLog(systemDisk, paths, limit, onFault)
+  } catch {
+    return undefined // the WAL may be readable from a later snapshot
   }
-  const own = attempt(applied, onFault)
-  if (own !== undefined) return own
-  let log = salvageLog(systemDisk, paths, Infinity, onFault)
-  while (log.snapshotIndex > 0) {
-    const earlier = attempt(log.snapshotIndex - 1, () => undefined)
-    if (earlier?.isIntact !== true) break
-    log = earlier
-  }
-  return log
 }
 
 /**

@@ -6,6 +6,13 @@ import type { Host } from './host.ts'
 import { Link } from './link.ts'
 import { type ReadRequest, ReadRounds } from './read-rounds.ts'
 
+/**
+ * A leader commits at most this many entries after a membership change that it has not applied. A log with that many
+ * committed entries after its last change therefore proves that the previous voters commit nothing more, on which a
+ * recovery relies. At the same backlog, etcd rejects its clients' proposals.
+ */
+export const CHANGE_OVERRUN_MAX = 5000
+
 /** The leadership of one term: it appends proposals, replicates them through its links, and commits them. */
 export class Leader {
   readonly kind = 'leader'
@@ -22,6 +29,8 @@ export class Leader {
   /** Reads that wait for the term's first commit. */
   readonly #earlyReads: ReadRequest[] = []
   #unappliedBytes = 0
+  /** Whether `CHANGE_OVERRUN_MAX` holds the commit index back. */
+  #isCommitHeld = false
 
   constructor(host: Host) {
     const { id, log, membership } = host
@@ -109,8 +118,13 @@ export class Leader {
       const index = this.matchOf(candidate)
       if (index > highest && membership.isQuorum((voter) => this.matchOf(voter) >= index)) highest = index
     }
-    if (highest < this.termStart || !log.commit(highest)) return false
-    if (this.#earlyReads.length > 0) for (const read of this.#earlyReads.splice(0)) this.reads.start(read)
+    if (highest < this.termStart) return false
+    // Only the last change can be unapplied, because a candidate first applies the others.
+    const change = log.changes.at(-1) ?? 0
+    this.#isCommitHeld = change > log.applied && highest > change + CHANGE_OVERRUN_MAX
+    if (!log.commit(this.#isCommitHeld ? change + CHANGE_OVERRUN_MAX : highest)) return false
+    if (this.#earlyReads.length > 0 && this.hasCommitted)
+      for (const read of this.#earlyReads.splice(0)) this.reads.start(read)
     for (const link of this.links.values()) link.prompt()
     return true
   }
@@ -118,6 +132,7 @@ export class Leader {
   onApplied(batch: readonly Entry[]): void {
     // The batch may be from an earlier term, and then was never counted.
     this.#unappliedBytes = Math.max(0, this.#unappliedBytes - dataBytes(batch))
+    if (this.#isCommitHeld) this.#commit()
   }
 
   /** Brings the links in line with the membership. This member may itself be gone: its driver then stops it. */

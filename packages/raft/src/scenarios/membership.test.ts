@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { CHANGE_OVERRUN_MAX } from '../index.ts'
 import { Cluster, E, entries, ledByA, only } from '../testing/cluster.ts'
 
 void test('founders start from committed changes, and may campaign once they have applied them', () => {
@@ -154,4 +155,30 @@ void test('a leader that demotes itself looks at the new quorum only with the ne
   cluster.settle()
   assert.equal(a.sync(1).raft.log.committed, 2)
   assert.deepEqual(a.sync().applied, ['?a', 'x'])
+})
+
+const overrun = Array.from({ length: CHANGE_OVERRUN_MAX + 1 }, () => 'x')
+
+void test('a leader commits only so many entries after a change that it has not applied', () => {
+  const { cluster, a } = ledByA()
+  a.isApplyStalled = true
+  a.propose('-c', ...overrun)
+  cluster.settle()
+  assert.equal(a.raft.log.committed, 2 + CHANGE_OVERRUN_MAX)
+  a.apply()
+  assert.equal(a.raft.log.committed, a.raft.log.lastIndex)
+})
+
+void test('a new leader that is held back by an inherited change serves reads only after it has applied that', () => {
+  const stored = { log: `1:-c ${overrun.map((text) => `1:${text}`).join(' ')}` }
+  const { cluster, a } = new Cluster({ a: stored, b: stored, preVote: false })
+  a.isApplyStalled = true
+  a.campaign()
+  while (a.raft.role !== 'leader') cluster.deliver()
+  a.read('early')
+  cluster.settle()
+  assert.deepEqual([a.raft.log.committed, a.reads], [1 + CHANGE_OVERRUN_MAX, []])
+  a.apply()
+  cluster.settle()
+  assert.deepEqual(a.reads, [`early@${a.raft.log.lastIndex}`])
 })

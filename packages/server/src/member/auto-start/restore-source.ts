@@ -5,7 +5,6 @@ import {
   type DataPaths,
   bootstrapMemberId,
   formatOf,
-  membershipsOf,
   planRecovery,
   recoverCluster,
   replacedIdsIn,
@@ -133,11 +132,7 @@ export async function openSource(
       oldRevision,
       isCorrupt: corruptIds.length === 0 ? undefined : corruptIds.some((id) => id === survey.log?.memberId),
       log,
-      // These travel in an HTTP header. All changes but the last are committed, so any later leader has them, and has applied all
-      // but two. Only the last three memberships can therefore have acknowledged a write that this log lacks.
-      voterIds: membershipsOf([survey], plan.log)
-        .slice(-3)
-        .map((members) => members.flatMap(({ id, isLearner }) => (isLearner ? [] : hexId(id)))),
+      voterIds: plan.voterSets.map(({ ids }) => ids.map(hexId)),
       position: () => plan.last,
       restore: (target) =>
         recoverCluster({ ...target, plan, name, peerUrls, others: [], applyLog, logger, isLocked: true }),
