@@ -7,10 +7,10 @@ import { dataPaths } from '@etcd-ts/data-dir'
 import { type ClusterMember, ClusterProcess, eventually, reservePort, tier, toBytes } from '@etcd-ts/testkit'
 import { SOON_MS, isOurs } from '../common/cluster-faults.ts'
 import { startWaiting } from './auto-members.ts'
-import { type Site, configure, recoverOffline } from './two-sites.ts'
+import { type Site, configure, recoverOffline, runRecover } from './two-sites.ts'
 
 const { Put, Range } = etcdserverpb.KVService
-const { MemberAdd, MemberRemove } = etcdserverpb.ClusterService
+const { MemberAdd, MemberList, MemberRemove, MemberUpdate } = etcdserverpb.ClusterService
 const key = toBytes('key')
 const skip = !isOurs
 
@@ -118,6 +118,45 @@ void test(
   async (t) => {
     const { behind, ahead } = await stage(t)
     assert.equal(await valueAt(await recoverOffline(t, [behind, ahead])), 'acknowledged')
+  },
+)
+
+void test(
+  'half of the voters prove nothing after a removal, until a later change is committed',
+  { skip },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, {
+      flags: ['--snapshot-count=10', '--strict-reconfig-check=false'],
+    })
+    const [survivor, other, removed] = cluster.members as [ClusterMember, ClusterMember, ClusterMember]
+    await cluster.moveLeader(survivor)
+    const { header, members } = await survivor.grpc.call(MemberList, {})
+    const listed = ({ name }: ClusterMember) => members.find((member) => member.name === name)!
+    await removed.stop()
+    await survivor.grpc.call(MemberRemove, { ID: listed(removed).ID })
+    // The survivor takes snapshots after the removal.
+    for (let i = 0; i < 25; i++) await survivor.grpc.call(Put, { key, value: toBytes('acknowledged') })
+    await Promise.all([survivor.kill(), other.kill()])
+    assert.match(
+      await runRecover([survivor]),
+      /may be missing: the voters changed recently.*\n.* 1 of those 3 voters/,
+    )
+    assert.match(await runRecover([survivor, other]), /No acknowledged write is missing/)
+    const unsettled = `${survivor.server.dataDir}.unsettled`
+    t.after(() => rmSync(unsettled, { recursive: true, force: true }))
+    cpSync(survivor.server.dataDir, unsettled, { recursive: true })
+
+    await Promise.all([survivor.start(), other.start()])
+    const { ID, peerURLs } = listed(other)
+    await eventually('the update', SOON_MS, () => survivor.grpc.call(MemberUpdate, { ID, peerURLs }))
+    await Promise.all([survivor.stop(), other.kill()])
+    assert.match(await runRecover([survivor]), /No acknowledged write is missing: the logs of 1 of 2 voters/)
+
+    survivor.wipe()
+    cpSync(unsettled, survivor.server.dataDir, { recursive: true })
+    prepareRecovery([survivor], header!.clusterId)
+    await survivor.start()
+    assert.deepEqual([await valueAt(survivor), doubtsOf(survivor).length], ['acknowledged', 1])
   },
 )
 

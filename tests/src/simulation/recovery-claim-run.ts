@@ -62,7 +62,14 @@ class Node {
 
   restart(): void {
     const { id, disk } = this
-    const options = { id, electionTicks: 5, electionTimeoutMs: 0, preVote: false, limits, random: this.#random }
+    const options = {
+      id,
+      electionTicks: 5,
+      electionTimeoutMs: 0,
+      preVote: false,
+      limits,
+      random: this.#random,
+    }
     const log = new RaftLog(FOUNDING, [...disk.entries])
     this.raft = new Raft(options, { hardState: disk.hardState, confState: this.#founders, log })
     this.batch = []
@@ -148,7 +155,8 @@ export class RecoveryClaimRun {
     const random = this.#random
     const { membership } = leader.raft
     if (membership.isVoter(nodeId) && membership.voters.length === 1) return
-    const addition = !membership.has(nodeId) && random.chance(30) ? ConfChangeAddLearnerNode : ConfChangeAddNode
+    const addition =
+      !membership.has(nodeId) && random.chance(30) ? ConfChangeAddLearnerNode : ConfChangeAddNode
     const type = membership.isVoter(nodeId) ? ConfChangeRemoveNode : addition
     const member = JSON.parse(memberJson(memberOf(nodeId, type === ConfChangeAddLearnerNode))) as object
     const context = Buffer.from(JSON.stringify({ ...member, isPromote: membership.has(nodeId) }))
@@ -182,7 +190,8 @@ export class RecoveryClaimRun {
   #apply(node: Node): void {
     for (const entry of node.batch) {
       if (entry.data === undefined) continue
-      if (entry.type !== EntryType.EntryNormal) node.raft.changeMembership(raftpb.ConfChange.decode(entry.data))
+      if (entry.type !== EntryType.EntryNormal)
+        node.raft.changeMembership(raftpb.ConfChange.decode(entry.data))
       else if (entry.index > (this.#acknowledged?.index ?? 0)) this.#acknowledged = entry
     }
     node.raft.applied(node.batch)

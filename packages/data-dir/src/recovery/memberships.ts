@@ -38,7 +38,10 @@ const FOUNDING_TERM = 1
  * @param newest the database that has applied the most entries
  * @param log the history of the state's WAL, if it has one
  */
-export function membershipsOf(newest: SurveyedDatabase | undefined, log: LogHistory | undefined): Memberships {
+export function membershipsOf(
+  newest: SurveyedDatabase | undefined,
+  log: LogHistory | undefined,
+): Memberships {
   const { start, confState, changes, commit } = log ?? historyOf(newest!)
   const applied = newest?.applied.index ?? 0
   const members = new Map<bigint, Member>()

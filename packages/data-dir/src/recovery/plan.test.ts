@@ -38,7 +38,16 @@ function survey(
     commit = 0,
     voters = [1n, 2n, 3n],
     firstVoters = voters,
-  }: { log?: string; snapshot?: string; isIntact?: boolean; db?: string; changes?: raftpb.Entry[]; commit?: number; voters?: bigint[]; firstVoters?: bigint[] },
+  }: {
+    log?: string
+    snapshot?: string
+    isIntact?: boolean
+    db?: string
+    changes?: raftpb.Entry[]
+    commit?: number
+    voters?: bigint[]
+    firstVoters?: bigint[]
+  },
 ): Survey {
   const place = (text: string): { index: number; term: number } => {
     const [index = 0, term = 0] = text.split('/').map(Number)
@@ -56,7 +65,12 @@ function survey(
             snapshot: place(snapshot),
             last: place(log),
             terms: [{ index: place(snapshot).index + 1, term: place(log).term }],
-            history: { start: place(snapshot), confState: { voters: db === undefined && snapshot === '0/0' ? [] : firstVoters, learners: [] }, changes, commit },
+            history: {
+              start: place(snapshot),
+              confState: { voters: db === undefined && snapshot === '0/0' ? [] : firstVoters, learners: [] },
+              changes,
+              commit,
+            },
             isIntact,
           },
     database:

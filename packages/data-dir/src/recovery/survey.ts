@@ -151,7 +151,8 @@ function historyOf(paths: DataPaths, log: SalvagedLog): LogHistory {
  */
 function longestLog(paths: DataPaths, applied: number, onFault: (fault: string) => void): SalvagedLog {
   return (
-    attemptLog(paths, applied, onFault) ?? extendBack(paths, salvageLog(systemDisk, paths, Infinity, onFault), 0)
+    attemptLog(paths, applied, onFault) ??
+    extendBack(paths, salvageLog(systemDisk, paths, Infinity, onFault), 0)
   )
 }
 
@@ -164,7 +165,11 @@ function extendBack(paths: DataPaths, log: SalvagedLog, index: number): Salvaged
   return isWhole ? extendBack(paths, earlier, index) : log
 }
 
-function attemptLog(paths: DataPaths, limit: number, onFault: (fault: string) => void): SalvagedLog | undefined {
+function attemptLog(
+  paths: DataPaths,
+  limit: number,
+  onFault: (fault: string) => void,
+): SalvagedLog | undefined {
   try {
     return salvageLog(systemDisk, paths, limit, onFault)
   } catch {
