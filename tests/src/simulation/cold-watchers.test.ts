@@ -79,3 +79,18 @@ void test('progress requests get responses although some watcher is always behin
     )
   }
 })
+
+void test('a progress response that has waited names no revision before the start of a new watcher', async (t) => {
+  const [member, watch] = await startWatched(t, 500)
+  const key = Buffer.from('future')
+  await member.call(Put, { key: keyOf(1) })
+  const start = member.node.parts.store.revision + 5
+  watch.stream.send(WatchRequest.encode({ requestUnion: { case: 'progressRequest', value: {} } }))
+  const value = { key, startRevision: BigInt(start) }
+  watch.stream.send(WatchRequest.encode({ requestUnion: { case: 'createRequest', value } }))
+  await member.cluster.until('the new watcher', () => watch.responses.some(({ created }) => created))
+  for (let i = 0; i < 8; i++) await member.call(Put, { key })
+  const progress = () => watch.responses.find(({ watchId }) => watchId === -1n)
+  await member.cluster.until('the response', () => progress() !== undefined)
+  assert.ok(progress()!.header!.revision >= start - 1)
+})

@@ -490,6 +490,30 @@ void describe('a compaction', () => {
     return fixture
   }
 
+  void test('waits for a watcher at the barrier, although a later one has filled the receiver', async (context) => {
+    const { store, hub, clock, receiver, watch, put } = await open(context)
+    for (const key of ['a', 'b']) watch(key)
+    receiver.room = 1
+    for (let i = 0; i < 2; i++) {
+      put('a')
+      clock.turn()
+    }
+    receiver.room = 1
+    hub.resume(receiver)
+    hub.setBarrier(receiver)
+    for (const key of ['b', 'other', 'other']) put(key)
+    const compacted = store.compact(6n)
+    put('a')
+    while (clock.turn());
+    await store.hashKv(0n) // time for it to begin
+    receiver.room = Infinity
+    hub.resume(receiver)
+    hub.liftBarrier(receiver)
+    while (clock.turn());
+    await compacted
+    assert.deepEqual(receiver.got.toSorted(), ['a@2', 'a@3', 'a@7', 'b@4'])
+  })
+
   void test('in the turn of a change leaves its previous pair to synced watchers', async (context) => {
     const { store, clock, receiver, watch, put } = await open(context)
     put('a')

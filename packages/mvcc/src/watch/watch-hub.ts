@@ -413,9 +413,7 @@ export class WatchHub {
       }
       if (watcher.coldTasks > 0 && ++watcher.coldTries < COLD_TRIES_MAX) continue
       if (left === undefined) this.#move(watcher, 'synced')
-      else if (watcher.next > receiver.barrier) this.#move(watcher, 'paused')
-      else if (round !== undefined && receiver.isFull) this.#move(watcher, 'held')
-      else this.#queueForHistory(watcher)
+      else if (!this.#suspend(watcher, round !== undefined && receiver.isFull)) this.#queueForHistory(watcher)
     }
     this.#hasArrivals = false
   }
@@ -500,9 +498,8 @@ export class WatchHub {
       if (round !== undefined && round.events.length >= EVENTS_PER_STEP) watcher.busyAt = to
       watcher.waitsSinceSpan = this.#span
       this.#pin.moved()
-      if (left !== undefined && watcher.receiver.isFull) this.#move(watcher, 'held')
-      else if (watcher.next > this.#store.revision) this.#move(watcher, 'synced')
-      else if (watcher.next > watcher.receiver.barrier) this.#move(watcher, 'paused')
+      if (watcher.next > this.#store.revision) this.#move(watcher, 'synced')
+      else this.#suspend(watcher, left !== undefined && watcher.receiver.isFull)
     }
   }
 
@@ -678,13 +675,24 @@ export class WatchHub {
     watcher.next = next
     watcher.graceMs = GRACE_MS
     watcher.lateRevisions = 0
-    if (isHeld) this.#move(watcher, 'held')
-    else this.#queue(watcher)
+    if (!this.#suspend(watcher, isHeld)) this.#queue(watcher)
+  }
+
+  /**
+   * Sets aside a watcher that cannot go on. The barrier comes first: a held watcher keeps the history for the paused ones of its
+   * receiver (`#readsBelow`), so it must be behind them.
+   *
+   * @returns whether it has
+   */
+  #suspend(watcher: Watcher, isHeld: boolean): boolean {
+    const isPaused = watcher.next > watcher.receiver.barrier
+    if (isPaused || isHeld) this.#move(watcher, isPaused ? 'paused' : 'held')
+    return isPaused || isHeld
   }
 
   /** Queues a watcher to catch up, as far as it may. */
   #queue(watcher: Watcher): void {
-    if (watcher.next > watcher.receiver.barrier) return this.#move(watcher, 'paused')
+    if (this.#suspend(watcher, false)) return
     const isLiveWithPrevKv = watcher.graceMs > 0 && (watcher.wants & Wants.prevKv) !== 0
     watcher.coldTries = 0
     this.#move(watcher, isLiveWithPrevKv && this.#store.areColdRowsLikely ? 'lookup' : 'waiting')

@@ -198,8 +198,9 @@ export class WatchStream extends WatchReceiver implements ActiveWatchStream, Gua
     this.#call.hold(watcher.heldBytes)
     const key = request.key.length === 0 ? FROM_ZERO : request.key
     this.#parts.watches.add(watcher, key, request.rangeEnd)
-    // Its client must not be told of a revision before its creation. Nor may the others wait for its replay.
-    if (watcher.state !== 'synced') this.#parts.watches.liftBarrier(this)
+    // Its client must not be told of a revision before its creation or its start. Nor may the others wait for its replay.
+    if (watcher.state !== 'synced' || watcher.start > this.#parts.watches.revision + 1)
+      this.#parts.watches.liftBarrier(this)
     else if (this.barrier < Infinity) this.#parts.watches.setBarrier(this)
     if (watcher.progressNotify) this.#startProgress()
   }
