@@ -16,6 +16,7 @@ export {
   findCorruption,
 } from './database/corruption.ts'
 export { defragmentDatabase } from './database/defragment.ts'
+export { clearMark, hasMark, setMark } from './database/marks.ts'
 export { migrateDatabase } from './database/migrate-database.ts'
 export {
   entriesBeyond,

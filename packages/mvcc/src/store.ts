@@ -80,6 +80,8 @@ function keyOf(pair: Uint8Array): Uint8Array {
  * deterministic: the same writes produce the same bytes and hashes on every member.
  */
 export class MvccStore {
+  /** How many compactions have failed because their revision was in the future. */
+  futureCompactions = 0
   readonly #backend: Backend
   readonly #clock: Clock
   readonly #leases: LeaseIndex
@@ -542,8 +544,9 @@ export class MvccStore {
    * @throws ApiError `compacted`, `futureRevision`
    */
   compact(revision: bigint): Promise<void> {
-    if (revision > this.#revision) throw new ApiError('futureRevision')
-    return this.#compactions.compact(revision)
+    if (revision <= this.#revision) return this.#compactions.compact(revision)
+    this.futureCompactions++
+    throw new ApiError('futureRevision')
   }
 
   /** Hashes the history up to `revision` (0: current). Rejects with ApiError `futureRevision` or `compacted`. */

@@ -4,7 +4,7 @@ import { freemem, totalmem } from 'node:os'
 const CGROUPS = '/sys/fs/cgroup'
 
 /** Returns a soft resource limit of this process, in files or bytes. Infinity if there is none, or outside Linux. */
-export function processLimit(name: 'open files' | 'address space'): number {
+export function processLimit(name: 'open files' | 'address space' | 'data size'): number {
   try {
     const limits = readFileSync('/proc/self/limits', 'latin1')
     return Number(new RegExp(`^Max ${name} +(\\d+)`, 'm').exec(limits)?.[1] ?? Infinity)
@@ -13,9 +13,9 @@ export function processLimit(name: 'open files' | 'address space'): number {
   }
 }
 
-/** The memory that this process may use, in bytes: the lowest limit of its cgroup and those above it, or else all of the machine's. */
+/** The memory that this process may use, in bytes: the lowest of its resource limits, its cgroups' limits and the machine's memory. */
 export function memoryLimitBytes(): number {
-  return tightestCgroup().limitBytes
+  return Math.min(tightestCgroup().limitBytes, processLimit('address space'), processLimit('data size'))
 }
 
 /** The memory that is left for the page cache now, in bytes, in the cgroup that limits this process and on the machine. */

@@ -14,7 +14,9 @@ import {
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { openDataFile } from '@etcd-ts/backend'
+import { openDataFile, openLmdbBackend } from '@etcd-ts/backend'
+import { setMark } from '@etcd-ts/data-dir'
+import { systemClock } from '@etcd-ts/platform'
 import {
   ClusterProcess,
   GrpcClient,
@@ -276,6 +278,18 @@ void test('a value that has changed on one disk is found by comparison, and that
   const two = await recover(...directories.slice(0, 2), `--data-dir=${at('unused')}`)
   for (const { faults } of two.directories)
     assert.match(faults.join(), /no majority determines which is correct$/)
+
+  // A member that had stepped aside for its data decides that.
+  const backend = openLmdbBackend({
+    path: join(directories[0]!, 'member', 'snap', 'db'),
+    clock: systemClock,
+    onWriteFailed: (error) => assert.fail(error),
+  })
+  setMark(backend, 'stateDiverged')
+  await backend.close()
+  const marked = await recover(...directories.slice(0, 2), `--data-dir=${at('unused')}`)
+  assert.match(marked.directories[0]!.faults.join(), /a majority of the members had other data/)
+  assert.equal(marked.database, directories[1])
 })
 
 void test('without a majority, the database that the CORRUPT alarm names is not used', async (t) => {

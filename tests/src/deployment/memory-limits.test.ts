@@ -73,3 +73,14 @@ for (const [i, { name, own, mebibytes }] of [
     assert.equal(metrics.sum('etcd_ts_client_memory_limit_bytes'), 256 * MEBIBYTE)
     assert.ok(Number(readFileSync(join(root, 'heap'), 'utf8')) < 1024 * MEBIBYTE)
   })
+
+void test(
+  'the budget follows the limit of the data size',
+  { skip: process.platform !== 'linux' },
+  async (t) => {
+    const command = ['sh', '-c', 'ulimit -d 2097152 && exec "$@"', 'sh', join(ourPrograms, 'etcd')]
+    const server = await ServerProcess.start(t, { program: { ...ourServer(), command } })
+    const metrics = await scrape({ port: server.clientPort, path: '/metrics' })
+    assert.equal(metrics.sum('etcd_ts_client_memory_limit_bytes'), 512 * MEBIBYTE)
+  },
+)

@@ -184,6 +184,12 @@ for (const hasTls of [false, true]) {
       await client.send(grant(300, 'Connection: Upgrade, close\r\nUpgrade: h2c\r\n'))
       assert.match(await client.rest(), /"ID":"300"/)
 
+      const closing = 'Host: a\r\nConnection: Upgrade, close\r\nUpgrade: h2c\r\nTransfer-Encoding: chunked'
+      assert.equal(
+        await statusOf(t, addresses.client, [`POST /v3/kv/range HTTP/1.1\r\n${closing}\r\n\r\nzz\r\n{}\r\n`]),
+        400,
+      )
+
       for (const [listener, [path]] of Object.entries(PAGES)) {
         const other = new RawHttp(t, addresses[listener as keyof typeof PAGES])
         await other.send(offers.map((offer) => withBody(`GET ${path}`, '', offer)).join(''))

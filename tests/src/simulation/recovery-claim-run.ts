@@ -98,6 +98,7 @@ class Node {
         revision: 1,
         members: [...voters, ...learners].map((id) => memberOf(id, learners.includes(id))),
         corruptIds: [],
+        isDiverged: false,
       },
       faults: [],
     }

@@ -74,7 +74,9 @@ function survey(
             isIntact,
           },
     database:
-      db === undefined ? undefined : { path: 'db', applied: place(db), revision: 1, members, corruptIds: [] },
+      db === undefined
+        ? undefined
+        : { path: 'db', applied: place(db), revision: 1, members, corruptIds: [], isDiverged: false },
     faults: [],
   }
 }

@@ -6,6 +6,7 @@ import { CHANGE_OVERRUN_MAX } from '@etcd-ts/raft'
 import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { formatOf } from '../database/copy-database.ts'
 import { inspectDatabase } from '../database/inspect-database.ts'
+import { hasMark } from '../database/marks.ts'
 import { memberDatabase } from '../database/member-database.ts'
 import { withBboltFile, withDataFile } from '../database/read-database.ts'
 import { checkStopped } from '../lock-member.ts'
@@ -49,6 +50,8 @@ export interface SurveyedDatabase {
   readonly members: readonly Member[]
   /** The members for which the CORRUPT alarm is raised. */
   readonly corruptIds: readonly bigint[]
+  /** Whether its member has found that a majority has other data. */
+  readonly isDiverged: boolean
 }
 
 /** What can still be read from a stopped member's data directory. */
@@ -87,6 +90,7 @@ export async function surveyDirectory(paths: DataPaths, { isLocked = false } = {
   // A recovery drops the alarm, so nothing else would warn of this data.
   if (log !== undefined && database?.corruptIds.includes(log.memberId) === true)
     onFault(`${database.path}: the CORRUPT alarm is raised for this member`)
+  if (database?.isDiverged === true) onFault(`${database.path}: a majority of the members had other data`)
   const lost = lostSnapshot(paths)
   if (lost !== undefined) onFault(lost)
   return { paths, log, database, lacksSnapshot: lost !== undefined, faults: [...faults] }
@@ -207,6 +211,7 @@ async function surveyDatabase(path: string): Promise<SurveyedDatabase> {
     applied: readConsistentIndex(rows),
     revision,
     members: rows.range('members').map(([, json]) => parseMember(Buffer.from(json).toString('utf8'))),
+    isDiverged: hasMark(rows, 'stateDiverged'),
     corruptIds: rows
       .range('alarm')
       .map(([key]) => etcdserverpb.AlarmMember.decode(key))

@@ -91,6 +91,46 @@ for (const role of ['leader', 'follower'] as const)
       assert.equal(countOf(cluster, 'resynced the database'), 1)
     })
 
+void test('a leader on which the compaction fails resyncs', async (t) => {
+  const cluster = await start(t)
+  const [node, other] = [cluster.leader!, cluster.follower]
+  diverge(cluster, node, -1)
+  assert.equal(await cluster.ask(Compact, { revision: BigInt(other.parts.store.revision) }, other), '')
+  await resynced(cluster, node)
+})
+
+void test('a compaction that fails on all members is no mismatch', async (t) => {
+  const cluster = await start(t)
+  assert.match(await cluster.ask(Compact, { revision: 1000n }), /future revision/)
+  await compact(cluster)
+  await cluster.pass(5000)
+  assert.equal(countOf(cluster, 'mismatch'), 0)
+})
+
+void test('under the CORRUPT alarm, a diverged member waits for the operator', async (t) => {
+  const cluster = await start(t, 3, '--feature-gates=CompactHashCheck=true')
+  const node = cluster.follower
+  diverge(cluster, node)
+  await compact(cluster)
+  await cluster.pass(10_000)
+  assert.match(await cluster.ask(Range, { key }, node), REJECTION)
+  assert.equal(valueAt(node), 'wrong')
+  const alarm = { memberID: node.parts.memberId, alarm: etcdserverpb.AlarmType.CORRUPT }
+  assert.equal(await cluster.ask(Alarm, { action: etcdserverpb.AlarmAction.DEACTIVATE, ...alarm }), '')
+  await resynced(cluster, node)
+})
+
+void test('a resync that fails leaves no copy of the database', async (t) => {
+  const cluster = await start(t)
+  const node = cluster.follower
+  const { bootstrapRecord, disk, config } = node.parts
+  bootstrapRecord.discard = () => Promise.reject(new Error('the disk has failed'))
+  diverge(cluster, node)
+  await compact(cluster)
+  await logged(cluster, 'the disk has failed')
+  assert.doesNotMatch(disk.list(`${config.dataDir}/member/snap`).join(), /\.snap\.db/)
+})
+
 void test('a diverged member serves no data, also after a restart, while the others take writes', async (t) => {
   const cluster = await start(t)
   const node = cluster.leader!

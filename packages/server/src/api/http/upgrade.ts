@@ -12,8 +12,11 @@ export interface Upgrades {
   handle(request: IncomingMessage, head: Buffer): void
 }
 
+type ParsedRequest = IncomingMessage & { upgrade: boolean }
+
 interface Parser {
-  onIncoming: (request: IncomingMessage & { upgrade: boolean }, keepsAlive: boolean) => number
+  readonly incoming: ParsedRequest | null
+  onIncoming: (request: ParsedRequest, keepsAlive: boolean) => number
   /** @returns how many bytes it has parsed */
   execute(chunk: Buffer): number | Error
   /** The head of a request at which the parser has stopped, without its Upgrade header. */
@@ -35,18 +38,25 @@ const STOP_AFTER_HEADERS = 2
  * node:http's own `shouldUpgradeCallback` loses the requests that arrive in the same read, and ignores the errors in the next one.
  * So the parser is stopped, and gets the request again without its Upgrade header. The request thereby keeps its place among the
  * pipelined ones.
+ *
+ * Call `correctBareNewlines` first. Its listener makes node:http pass the bytes to `execute`, and not to the parser's native code.
  */
 export function declineUpgrades(socket: Duplex, accepts: Upgrades['accepts']): void {
   const { parser } = socket as ParsedSocket
   const { onIncoming } = parser
-  let previous: IncomingMessage | undefined
+  /** The latest request, if it had to wait for an earlier response. An idle connection must not keep its headers in memory. */
+  let queued: WeakRef<IncomingMessage> | undefined
   // node:http reuses its parsers, also for other servers.
   parser.execute = executeAll
   parser.onIncoming = (request, keepsAlive) => {
-    if (!request.upgrade || request.method === 'CONNECT') return onIncoming((previous = request), keepsAlive)
-    // An upgrade would overtake the responses that are still due.
     const sending = (socket as ParsedSocket)._httpMessage
-    const isNext = !sending || (sending.req === previous && sending.writableEnded)
+    if (!request.upgrade || request.method === 'CONNECT') {
+      queued = sending ? new WeakRef(request) : undefined
+      return onIncoming(request, keepsAlive)
+    }
+    // An upgrade would overtake the responses that are still due.
+    const isNext =
+      !sending || (sending.writableEnded && (queued === undefined || queued.deref() === sending.req))
     if (isNext && accepts(request)) return STOP_AFTER_HEADERS
     request.upgrade = false
     // The parser would take no second head after a connection's last request, and nothing behind that request counts.
@@ -64,7 +74,11 @@ function executeAll(this: Parser, chunk: Buffer): number | Error {
     this.declinedHead = undefined
     if (parsed instanceof Error) return parsed
     offset += parsed
-    if (declinedHead === undefined) return offset
+    if (declinedHead === undefined) {
+      // node:http does not report an error in the body of a last request that has kept its Upgrade header.
+      const hasFailed = offset < chunk.length && this.incoming?.upgrade === false && !this.incoming.complete
+      return hasFailed ? new Error('invalid body') : offset
+    }
     const repeated = parser.execute.call(this, declinedHead)
     if (repeated instanceof Error) return repeated
   }

@@ -125,6 +125,7 @@ export async function openSource(
     isIntact: survey.log.isIntact,
   }
   try {
+    if (survey.database?.isDiverged === true) throw new Error('a majority of the members had other data')
     const plan = planRecovery([survey])
     logger.info('this member has data to recover', { ...plan.last, faults: survey.faults })
     const corruptIds = survey.database?.corruptIds ?? []

@@ -12,7 +12,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
-import type { Member } from '@etcd-ts/data-dir'
+import { type Member, clearMark, hasMark, setMark } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import { rejectsMethod, sendError } from '../../api/http/responses.ts'
 import type { ServerConfig } from '../../common/config/index.ts'
@@ -24,7 +24,6 @@ import type { Alarms } from '../../state-machine/apply/alarms.ts'
 import type { Mismatch } from '../../state-machine/corruption/compaction-check.ts'
 import type { CorruptionChecks } from '../../state-machine/corruption/corruption-checks.ts'
 import { type MajorityParts, findMajority } from '../../state-machine/corruption/majority.ts'
-import { clearMark, hasMark, setMark } from '../../state-machine/corruption/marks.ts'
 import type { Resync } from './resync.ts'
 
 const { DEACTIVATE } = etcdserverpb.AlarmAction
@@ -41,7 +40,7 @@ export interface DivergenceParts extends MajorityParts {
   readonly config: Pick<ServerConfig, 'autoRepair'>
   readonly cluster: Cluster
   readonly backend: Backend
-  readonly alarms: Pick<Alarms, 'isCorrupt'>
+  readonly alarms: Pick<Alarms, 'corrupt' | 'isCorrupt'>
   readonly corruptionChecks: Pick<CorruptionChecks, 'mismatch'>
   readonly leaderTransfer: Pick<LeaderTransfer, 'toOneOf'>
   readonly proposer: Pick<Proposer, 'alarm'>
@@ -76,7 +75,9 @@ export class Divergence {
         if (round < dueRound) continue
         isSettled = await this.#attempt(signal)
       } catch (error) {
-        if (!signal.aborted) logger.warn('failed to resync the database', { error: messageOf(error) })
+        const work =
+          this.#sourceIds.length === 0 ? 'compare the data with the other members' : 'resync the database'
+        if (!signal.aborted) logger.warn(`failed to ${work}`, { error: messageOf(error) })
       }
       pauseRounds = isSettled ? 1 : Math.min(2 * pauseRounds, PAUSE_ROUNDS_MAX)
       dueRound = round + pauseRounds
@@ -128,14 +129,17 @@ export class Divergence {
     if (!this.isAside) this.#sourceIds = []
   }
 
-  /** @returns whether nothing is left to do */
+  /** @returns false if the next attempt should be delayed */
   async #attempt(signal: AbortSignal): Promise<boolean> {
-    const { cluster, backend } = this.#parts
+    const { cluster, backend, alarms } = this.#parts
     const isReported = this.#reportedRevision !== this.#comparedRevision
     if (!this.isAside && !isReported && !hasMark(backend, 'stateInDoubt')) return true
     const sources = (): Member[] => cluster.members().filter(({ id }) => this.#sourceIds.includes(id))
     if (sources().length === 0) await this.#compare()
-    return sources().length === 0 ? !this.isAside : this.#resync(sources(), signal)
+    if (sources().length === 0) return !this.isAside
+    // An alarm leaves the decision to an operator, who disarms it.
+    if (alarms.corrupt && !hasMark(backend, 'stateInDoubt')) return true
+    return this.#resync(sources(), signal)
   }
 
   async #compare(): Promise<void> {

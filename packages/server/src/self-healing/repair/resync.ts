@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import type { Backend } from '@etcd-ts/backend'
+import { type Backend, removeDatabase } from '@etcd-ts/backend'
 import { type Member, dataPaths } from '@etcd-ts/data-dir'
-import type { Clock } from '@etcd-ts/platform'
+import type { Clock, Disk } from '@etcd-ts/platform'
 import type { Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../../common/config/index.ts'
 import { type StateRequestParts, requestState } from './state-request.ts'
@@ -20,6 +20,7 @@ export interface ResyncParts extends StateParts, StateRequestParts {
   readonly config: Pick<ServerConfig, 'dataDir'>
   readonly cluster: Cluster
   readonly backend: Backend
+  readonly disk: Disk
   readonly wal: Wal
   readonly loop: RaftLoop
   readonly snapshotInbox: ReceivedSnapshots
@@ -73,37 +74,46 @@ export class Resync {
     return replacing
   }
 
-  async #replace(other: Member, { keptPath, signal }: Fetch): Promise<boolean> {
+  async #replace(other: Member, fetch: Fetch): Promise<boolean> {
     const parts = this.#parts
-    const { loop, wal, clock, heartbeatMs, requestTimeoutMs, snapshotInbox } = parts
+    const { keptPath, signal } = fetch
     // With an index, a peer whose own data is in doubt refuses. Only a comparison of hashes may overrule that.
     const options =
       keptPath !== undefined
         ? {}
         : { indexMin: Math.max(parts.loop.appliedIndex, parts.applier.consistentIndex) }
-    const received = await snapshotInbox.receivedFrom(other.id, () =>
+    const received = await parts.snapshotInbox.receivedFrom(other.id, () =>
       requestState(other, parts, { ...options, signal }),
     )
     if (received === undefined) return false
     const { path, last } = received
-    // The database must never be ahead of the durable log. Raft's own commit index may cover entries that have yet to
-    // replace those in the WAL.
-    const deadlineMs = clock.monotonicMs() + requestTimeoutMs
-    while (loop.writtenState.commit < last.index) {
-      if (clock.monotonicMs() > deadlineMs) throw new Error(`entry ${last.index} did not arrive in time`)
-      await clock.sleep(heartbeatMs, signal)
-      signal.throwIfAborted()
-    }
-    await wal.sync()
-    if (keptPath !== undefined) {
-      await parts.backend.commit()
-      await parts.backend.link(keptPath)
-      await parts.bootstrapRecord.discard()
-      reconnectPeers(parts)
-    }
+    // Each further attempt would leave another copy.
+    await this.#prepare(last.index, fetch).catch(async (error: unknown) => {
+      await removeDatabase(parts.disk, path)
+      throw error
+    })
     await installDatabase(parts, path, last)
     // That has demoted the lessor, also on a leader.
     parts.leaseExpiry.termStarted(last.term)
     return true
+  }
+
+  /** Readies the member for a database that has applied the log through `index`. */
+  async #prepare(index: number, { keptPath, signal }: Fetch): Promise<void> {
+    const { loop, wal, backend, bootstrapRecord, clock, heartbeatMs, requestTimeoutMs } = this.#parts
+    // The database must never be ahead of the durable log. Raft's own commit index may cover entries that have yet to
+    // replace those in the WAL.
+    const deadlineMs = clock.monotonicMs() + requestTimeoutMs
+    while (loop.writtenState.commit < index) {
+      if (clock.monotonicMs() > deadlineMs) throw new Error(`entry ${index} did not arrive in time`)
+      await clock.sleep(heartbeatMs, signal)
+      signal.throwIfAborted()
+    }
+    await wal.sync()
+    if (keptPath === undefined) return
+    await backend.commit()
+    await backend.link(keptPath)
+    await bootstrapRecord.discard()
+    reconnectPeers(this.#parts)
   }
 }

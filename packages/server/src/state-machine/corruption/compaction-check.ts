@@ -10,7 +10,7 @@ import { type PeerHashesParts, peerCompactionHash } from './peer-hashes.ts'
 export interface CompactionCheckParts extends Omit<PeerHashesParts, 'clusterId'> {
   readonly cluster: Cluster
   readonly loop: Pick<RaftLoop, 'catchUp'>
-  readonly store: Pick<MvccStore, 'compactedRevision' | 'compactionHashes'>
+  readonly store: Pick<MvccStore, 'revision' | 'compactedRevision' | 'compactionHashes' | 'futureCompactions'>
   readonly config: { readonly features: Pick<ServerConfig['features'], 'CompactHashCheck'> }
   readonly metrics: Counters
 }
@@ -37,6 +37,8 @@ export class CompactionCheck {
   #doneRevision = 0
   /** The newest compaction that a round has tried. */
   #triedRevision = 0
+  /** The store's `futureCompactions` at the last round. */
+  #futureCompactions = 0
   #mismatch: Mismatch | undefined
   /** The peers whose last comparable hash differed from this member's, with its revision. */
   readonly #differing = new Map<bigint, number>()
@@ -60,6 +62,7 @@ export class CompactionCheck {
       'local-member-id': hexId(memberId),
       timeout: `${requestTimeoutMs / 1000}s`,
     })
+    await this.#checkFailedCompactions()
     const hashes = cluster.othersThan(memberId).length === 0 ? [] : store.compactionHashes()
     const unchecked = hashes.filter(({ revision }) => revision > this.#doneRevision).toReversed()
     let count = 0
@@ -74,6 +77,34 @@ export class CompactionCheck {
     if (!isGated && suspects === undefined) this.#doneRevision = unchecked[1]?.revision ?? this.#doneRevision
     logger[level]('finished compaction hash check', { 'number-of-hashes-checked': count })
     return suspects ?? []
+  }
+
+  /** A member that lacks revisions fails the compactions that its peers make, and so never has a hash to compare. */
+  async #checkFailedCompactions(): Promise<void> {
+    const { memberId, cluster, store, metrics, logger } = this.#parts
+    if (store.futureCompactions === this.#futureCompactions) return
+    this.#futureCompactions = store.futureCompactions
+    // No peer has a hash at this revision, so each responds with its compact revision.
+    const request = { revision: -1, fallsBack: false }
+    const parts = { ...this.#parts, clusterId: cluster.id }
+    const responses = await Promise.all(
+      cluster
+        .othersThan(memberId)
+        .map((peer) => peerCompactionHash(peer, request, this.#hasCompacted, parts)),
+    )
+    const ahead = responses.flatMap(({ member, result }) => (result === 'notCompacted' ? member.id : []))
+    if (ahead.length === 0) return
+    const { revision } = store
+    for (const id of ahead) this.#differing.set(id, store.compactedRevision)
+    this.#mismatch = { revision, memberIds: [memberId] }
+    metrics.mvcc.hashChecks.compaction.mismatch++
+    logger.error('Detected compaction hash mismatch', {
+      'leader-id': hexId(memberId),
+      'leader-revision': revision,
+      'peer-ids': ahead.map(hexId),
+      reason: 'a compaction failed on this member, but not on these peers',
+      advice: ADVICE,
+    })
   }
 
   /** @returns undefined if no hash differs, but one is missing */

@@ -12,7 +12,7 @@ import { type Conflict, type Verdict, judgeHashes } from './hash-verdict.ts'
 import { type NoHash, type PeerHashResponse, peerHashes } from './peer-hashes.ts'
 
 export interface CorruptionParts extends CompactionCheckParts {
-  readonly store: Pick<MvccStore, 'revision' | 'hashKv' | 'compactedRevision' | 'compactionHashes'>
+  readonly store: CompactionCheckParts['store'] & Pick<MvccStore, 'hashKv'>
   readonly backend: Pick<Backend, 'range'>
   readonly loop: Pick<RaftLoop, 'isLeader' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'alarm'>
