@@ -10,6 +10,7 @@ import {
   freeAfter,
   ourCtlCommand,
 } from '@etcd-ts/testkit'
+import { startGrpcProxy } from '../common/proxies.ts'
 import { runTool, runWell } from './run-tool.ts'
 
 const TTL = 3600n
@@ -57,6 +58,21 @@ void test('lease prune finds the leader from any member, and spares a lease that
   }
 })
 
+void test('lease prune works through a gRPC proxy, but not with --force', async (t) => {
+  const server = await ServerProcess.start(t)
+  const direct = [...ourCtlCommand(), `--endpoints=${server.endpoint}`]
+  const flags = ['--namespace=inside/', `--advertise-client-url=${server.endpoint}`]
+  const proxied = [...ourCtlCommand(), `--endpoints=${await startGrpcProxy(t, [server], flags)}`]
+  const [, id] = (await runWell(direct, 'lease', 'grant', String(TTL))).split(' ')
+  await runWell(direct, 'put', 'outside', '1', `--lease=${id}`)
+  await runWell(direct, 'lease', 'grant', String(TTL))
+  const forced = await runTool(proxied, 'lease', 'prune', '--apply', '--idle=0s', '--force')
+  assert.equal(forced.code, 1)
+  assert.match(forced.stderr, /not allowed through a gRPC proxy/)
+  assert.equal(await runWell(proxied, 'lease', 'prune', '--apply', '--idle=0s'), '1 lease revoked\n')
+  assert.equal(await runWell(direct, 'get', 'outside'), 'outside\n1\n')
+})
+
 const release = findEtcd('3.7')
 
 void test(
@@ -68,7 +84,7 @@ void test(
     await runWell(ctl, 'lease', 'grant', String(TTL))
     const rejected = await runTool(ctl, 'lease', 'prune', '--apply', '--idle=0s')
     assert.equal(rejected.code, 1)
-    assert.match(rejected.stderr, /add --force/)
+    assert.match(rejected.stderr, /add --force.*unknown service/)
     assert.equal(await runWell(ctl, 'lease', 'prune', '--apply', '--idle=0s', '--force'), '1 lease revoked\n')
   },
 )

@@ -1,6 +1,9 @@
 // Random keys and values, quoted in every way that `etcdctl txn` and `watch -i` read, must arrive as they were meant.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { Client } from '@etcd-ts/client'
 import { OutputLog, SeededRandom, ServerProcess, firstSeed, freeAfter, ourCtlCommand } from '@etcd-ts/testkit'
@@ -91,6 +94,22 @@ void test('a command that would drop a part of its input changes nothing', async
     [txn('\\nput a San secret\\n\\n\\n'), 128, /at most 2 arguments/],
     [txn('ver("a") = "1" ver("b") = "1"\\nput a 1\\n\\n\\n'), 3, /malformed comparison/],
     [txn('\\nput a 1\\n\\n\\nput b 1\\n'), 3, /more input follows/],
+    [`${ctl} del a --prev-kv true`, 128, /write --prev-kv=true/],
+    [`${ctl} del a --prev-kv FALSE`, 128, /write --prev-kv=false/],
+    [`${ctl} undo a --apply true`, 128, /write --apply=true/],
+    [`${ctl} get a --prefix true`, 128, /write --prefix=true/],
+    [`${ctl} watch a --prev-kv true`, 128, /write --prev-kv=true/],
+    [`echo watch a --prev-kv true | ${ctl} watch -i`, 128, /write --prev-kv=true/],
+    [`${ctl} role grant-permission r read a --debug true`, 128, /write --debug=true/],
+    [`${ctl} role revoke-permission r a --prefix false`, 128, /write --prefix=false/],
+    [`${ctl} user can u read a --prefix true`, 128, /write --prefix=true/],
+    [txn('\\ndel a --prev-kv true\\n\\n\\n'), 128, /write --prev-kv=true/],
+    [`${ctl} put a b --prev-kv false`, 128, /at most 2 arguments/],
+    [`${ctl} put a please put`, 128, /at most 2 arguments/],
+    [`${ctl} endpoint health 127.0.0.1`, 128, /accepts no arguments/],
+    [txn('\\nput a b "#c"\\n\\n\\n'), 128, /at most 2 arguments/],
+    [`ETCDCTL_API=2 ${ctl} set a b --swap-with-index 0`, 1, /must not be 0/],
+    [`ETCDCTL_API=2 ${ctl} rm a --with-index 0`, 1, /must not be 0/],
     [txn('\\ndel "a"z\\n\\n\\n'), 3, /missing space/],
     [`${ctl} get a --keys-only -w json | ${ctl} import - --apply`, 3, /no values/],
     [
@@ -105,6 +124,40 @@ void test('a command that would drop a part of its input changes nothing', async
     assert.doesNotMatch(run.stderr, /secret/)
   }
   assert.equal((await paste(`${ctl} get '' --prefix`, '.')).stdout, 'a\nNew York\n')
+})
+
+void test('surplus words that mean nothing are accepted', async (t) => {
+  const { endpoint } = await ServerProcess.start(t)
+  const ctl = `etcdctl --endpoints=${endpoint}`
+  const comments = `# "one\\n\\nput c #fff # it's 'red\\n  # two\\nput d 1"\\n\\n\\n# end\\n`
+  for (const [line, output] of [
+    [`${ctl} put a --prev-kv true`, /^OK\n$/],
+    [`${ctl} put a 1 --prev-kv true`, /^OK\na\ntrue\n$/],
+    [`${ctl} get a z --keys-only true`, /^a\n\n$/],
+    [`${ctl} get --keys-only true`, /^$/],
+    [`${ctl} del a true --prev-kv True ''`, /^1\na\n1\n$/],
+    [`${ctl} endpoint health --cluster True`, /is healthy/],
+    [`${ctl} endpoint status status --write-out=table table`, /ENDPOINT/],
+    [`ETCDCTL_ENDPOINTS=${endpoint} etcdctl endpoint health ${endpoint}`, /is healthy/],
+    [`printf '%b' ${JSON.stringify(comments)} | ${ctl} txn`, /^SUCCESS/],
+    [`${ctl} get c z`, /^c\n#fff\nd\n1"\n$/],
+    [`! ${ctl} watch c z '' --rev=1 -- false`, /^PUT\nc\n/],
+  ] as const) {
+    const run = await paste(line, '.')
+    assert.equal(run.code, 0, `${line}: ${run.stderr}`)
+    assert.match(run.stdout, output)
+  }
+})
+
+void test('txn reads a regular file to its end', async (t) => {
+  const { endpoint } = await ServerProcess.start(t)
+  const directory = await mkdtempDisposable(join(tmpdir(), 'txn-'))
+  freeAfter(t, () => directory.remove())
+  // The third section ends with the first read.
+  await writeFile(join(directory.path, 'input'), `${'\nput a '.padEnd(65_536 - 3, 'x')}\n\n\nput b 1\n`)
+  const run = await paste(`etcdctl --endpoints=${endpoint} txn < input`, directory.path)
+  assert.equal(run.code, 3)
+  assert.match(run.stderr, /more input follows/)
 })
 
 void test('del of a range leaves time to cancel on a terminal', { skip: skipWithoutTerminal }, async (t) => {

@@ -26,7 +26,7 @@ interface Output {
 }
 
 /** What members that are starting, or a busy machine, may cause for a while. */
-const PASSING = new Set(['noLeader', 'unreachable', 'partitioned', 'brokenLink', 'lagging'])
+const PASSING = new Set(['noLeader', 'unreachable', 'tooFewReady', 'partitioned', 'brokenLink', 'lagging'])
 const OF_THIS_MACHINE = new Set(['frequentElections', 'diskSpace'])
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), 'utf8')

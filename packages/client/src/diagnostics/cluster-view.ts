@@ -117,6 +117,10 @@ export class ClusterView {
   }
 }
 
+export function isStalled({ phase, facts }: ExaminedMember): boolean {
+  return facts?.report?.isStalled === true || phase?.startsWith('stalled') === true
+}
+
 /** The first item with the highest measure. */
 export function highest<Item>(items: readonly Item[], measure: (item: Item) => number): Item | undefined {
   return items.toSorted((a, b) => measure(b) - measure(a))[0]

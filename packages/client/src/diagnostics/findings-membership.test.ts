@@ -169,3 +169,29 @@ void test('a voter that is not ready does not count towards the quorum', () => {
   assert.deepEqual(absence('AAa'), ['critical', undefined, 0])
   assert.deepEqual(absence('AAaAA'), ['warning', 0, 1])
 })
+
+void test('a voter that was heard of, but not examined, justifies no removal', () => {
+  const members = membersOf({ voters: 'Aaa' }).map((member) => {
+    const hearing = (receivedBytes: number): ExaminedMember['facts'] =>
+      member.facts && { ...member.facts, peers: [{ id: 2n, isConnected: true, receivedBytes }] }
+    return { ...member, earlier: hearing(1), facts: hearing(2) }
+  })
+  const finding = findingsIn(members).find((each) => each.kind === 'unreachable')!
+  assert.deepEqual(
+    [finding.members.map(({ name }) => name), finding.severity, finding.spare, finding.remedies],
+    [['m3'], 'warning', undefined, []],
+  )
+})
+
+void test('too few ready voters are critical although none is down, unless they have only stepped aside', () => {
+  const critical = (...phases: readonly string[]): unknown =>
+    findingsIn(
+      membersOf({ voters: 'AAA' }).map((member, at) => {
+        const phase = phases[at - 1]
+        return phase === undefined ? member : { ...member, phase }
+      }),
+    ).flatMap(({ kind, severity }) => (severity === 'critical' ? kind : []))
+  assert.deepEqual(critical('stranded', 'stranded'), ['tooFewReady'])
+  assert.deepEqual(critical('stranded'), [])
+  assert.deepEqual(critical('stalled', 'stalled'), [])
+})

@@ -1,5 +1,5 @@
 /** The findings that advise a membership change. None offers a command that would make a site a quorum by itself. */
-import type { ClusterView, RespondingMember } from './cluster-view.ts'
+import { type ClusterView, isStalled, type RespondingMember } from './cluster-view.ts'
 import type { ExaminedMember, Finding, Remedy } from './finding-types.ts'
 import { majorityAfter, sitesOf } from './sites.ts'
 
@@ -14,13 +14,16 @@ export function absentMembers(view: ClusterView, split: Finding | undefined): Fi
   const members = down.filter((member) => !split?.members.includes(member))
   const findings: Finding[] = []
   const cutOff = responding.filter((member) => !working.includes(member))
+  // A member that is not ready may be unable to acknowledge writes, although the leader hears from it.
+  const unready = view.voters.filter(
+    (voter) => voter.phase !== undefined || cutOff.some(({ id }) => id === voter.id),
+  )
+  // A voter that was heard of, but not examined, may or may not be ready.
+  const [spareMin, spareMax] = [readyVoters(view) - view.quorum, view.spareVoters([...down, ...unready])]
+  const lacksQuorum = facts.isListed && spareMax < 0
   if (members.length > 0) {
-    // A member that is not ready may be unable to acknowledge writes, although the leader hears from it.
-    const unready = facts.members.filter(({ phase }) => phase !== undefined)
-    const spare = facts.isListed ? view.spareVoters([...down, ...cutOff, ...unready]) : undefined
-    const lacksQuorum = spare !== undefined && spare < 0
     const lost =
-      facts.isListed && !split && !lacksQuorum ? members.filter(({ phase }) => phase === undefined) : []
+      facts.isListed && !split && spareMin >= 0 ? members.filter(({ phase }) => phase === undefined) : []
     const safe = safeChanges(view)
     const replaceFirst = lost.filter((member) => !member.isLearner && !safe.includes(member))
     findings.push({
@@ -30,13 +33,21 @@ export function absentMembers(view: ClusterView, split: Finding | undefined): Fi
       remedies: lost
         .filter((member) => !replaceFirst.includes(member))
         .flatMap(({ id }) => view.remedy('removeLost', ['member', 'remove', id.toString(16)])),
-      spare: lacksQuorum ? undefined : spare,
+      spare: facts.isListed && !lacksQuorum && spareMin === spareMax ? spareMin : undefined,
       ...(replaceFirst.length > 0 && { replaceFirst }),
     })
+  } else if (lacksQuorum && !unready.every(isStalled)) {
+    // A stall has a finding of its own, and a member that has stepped aside still votes.
+    findings.push({ kind: 'tooFewReady', severity: 'critical', members: unready, remedies: [] })
   }
   if (cutOff.length > 0)
     findings.push({ kind: 'partitioned', severity: 'warning', members: cutOff, remedies: [] })
   return findings
+}
+
+/** How many voters were examined and found ready. */
+function readyVoters({ working }: ClusterView): number {
+  return working.filter(({ isLearner, phase }) => !isLearner && phase === undefined).length
 }
 
 export function siteMajority(view: ClusterView): Finding[] {
@@ -66,6 +77,7 @@ export function evenVoters(view: ClusterView): Finding[] {
     remedies.length === 0 &&
     follower !== undefined &&
     voters > 2 &&
+    readyVoters(view) >= view.quorum &&
     view.responding.every((member) => configuredBy(member) <= voters)
   )
     remedies.push(...view.remedy('removeVoter', ['member', 'remove', follower.id.toString(16)]))

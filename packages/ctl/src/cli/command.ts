@@ -25,6 +25,8 @@ export interface Command {
    * it must where etcdctl has a message of its own.
    */
   readonly argumentsMax?: number | 'checked'
+  /** The position of the argument that ends a key range, if there is one. */
+  readonly rangeEndAt?: number
   /** etcd 3.7 requires exactly one argument. For a group, that is a subcommand. */
   readonly oneArgument?: true
   readonly noArguments?: true

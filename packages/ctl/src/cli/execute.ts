@@ -6,7 +6,7 @@ import { ExitCode, ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { FlagSet, type FlagSpec } from './flags.ts'
 import { pathOf, type Command, type CommandEntry } from './command.ts'
-import { rejectSurplus } from './surplus.ts'
+import { checkArguments } from './surplus.ts'
 import { type Style, outputVersionFlag, styleOf } from '../output/style.ts'
 
 /** A resolved command: the path from the root to it, and the remaining arguments. */
@@ -56,7 +56,7 @@ export async function execute(root: Command, args: readonly string[], io: Io, hi
     const names = missing.map(({ name }) => quote(name)).toSorted()
     return usageError(found.path, `required flag(s) ${names.join(', ')} not set`, io, repeats)
   }
-  rejectSurplus(found.path, rest)
+  checkArguments(found.path, { flags, args: rest, io })
   // A group's flag overrides its variable instead of conflicting with it, as documented.
   const globals = found.path.flatMap((owner) =>
     (owner.sharedFlags ?? []).filter(({ name }) => owner === root || !flags.changed(name)),

@@ -49,6 +49,8 @@ export class FlagSet {
   readonly #values = new Map<string, Value>()
   /** The number of positional arguments before `--`, or undefined if `parse` saw no `--`. */
   dashAt: number | undefined
+  /** The positional arguments that look like the value of the boolean flag before them, as in `--prefix true`: that flag by position. */
+  readonly detachedBooleans = new Map<number, string>()
 
   add(specs: readonly FlagSpec[]): void {
     for (const spec of specs) {
@@ -90,6 +92,14 @@ export class FlagSet {
 
   changed(name: string): boolean {
     return this.#values.has(this.#specOf(name).name)
+  }
+
+  /** The values of the flags that were set explicitly, apart from booleans. */
+  givenTexts(): string[] {
+    return [...this.#values].flatMap(([name, value]) => {
+      if (typeof value === 'boolean') return []
+      return Array.isArray(value) ? this.texts(name) : this.shown(this.#specOf(name))
+    })
   }
 
   /** Whether the flag is a boolean, which never consumes the next argument. False for unknown flags. */
@@ -137,8 +147,14 @@ export class FlagSet {
       if (arg.startsWith('--')) this.#parseLong(arg, queue)
       else if (arg.startsWith('-') && arg.length > 1) this.#parseShort(arg, queue)
       else rest.push(arg)
+      if (/^(true|false)$/i.test(queue[0] ?? '') && this.#isBareBoolean(arg))
+        this.detachedBooleans.set(rest.length, arg)
     }
     return rest
+  }
+
+  #isBareBoolean(arg: string): boolean {
+    return arg.startsWith('-') && this.standsAlone(arg.replace(/^--?/, ''))
   }
 
   #parseLong(arg: string, queue: string[]): void {

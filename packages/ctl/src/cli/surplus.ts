@@ -1,11 +1,52 @@
+/** Rejects the arguments that a command would drop or misread. */
 import { surplusArguments } from '@etcd-ts/api'
 import { badArguments } from '../process/exit.ts'
-import { type Command, pathOf } from './command.ts'
+import { type Command, type Invocation, pathOf } from './command.ts'
+import type { FlagSet } from './flags.ts'
 
-/** @throws ExitError if the last command of `path` would drop an argument. It is not shown: it may be part of a secret */
-export function rejectSurplus(path: readonly Command[], args: readonly string[]): void {
-  const { argumentsMax = 0 } = path.at(-1)!
+type Parsed = Pick<Invocation, 'flags' | 'args'>
+
+/** @throws ExitError if the last command of `path` would drop or misread an argument. It is not shown: it may be part of a secret */
+export function checkArguments(path: readonly Command[], parsed: Parsed & Pick<Invocation, 'io'>): void {
+  const { argumentsMax = 0, rangeEndAt } = path.at(-1)!
+  if (rangeEndAt !== undefined) rejectBooleanEnd(parsed, rangeEndAt)
   if (argumentsMax === 'checked') return
+  // After an argument, a repeated word may be the rest of an unquoted value.
+  const repeated = argumentsMax === 0 ? knownWords(path, parsed).map(withoutScheme) : []
+  const args = withoutRedundant(parsed, argumentsMax).filter((arg) => !repeated.includes(withoutScheme(arg)))
   const text = surplusArguments(pathOf(path.slice(1)), args, argumentsMax)
   if (text !== undefined) throw badArguments(text)
+}
+
+/** @throws ExitError for `KEY --flag true`, which would be the range from KEY to `true` */
+export function rejectBooleanEnd({ flags, args }: Parsed, rangeEndAt: number): void {
+  const flag = flags.detachedBooleans.get(rangeEndAt)
+  if (flag === undefined) return
+  const word = args[rangeEndAt]!
+  throw badArguments(
+    `"${word}" after ${flag} would be the end of a key range; write ${flag}=${word.toLowerCase()}, or put the range end before the flag`,
+  )
+}
+
+/** Omits the arguments after the first `countMax` that mean nothing: an empty one, and the `true` of `--flag true`. */
+export function withoutRedundant({ flags, args }: Parsed, countMax: number): string[] {
+  const isRedundant = (arg: string, at: number): boolean =>
+    arg === '' || (flags.detachedBooleans.has(at) && arg.toLowerCase() === 'true')
+  return args.filter((arg, at) => at < countMax || !isRedundant(arg, at))
+}
+
+/** What the command has been told already: its name, the values of its flags, and its endpoints. */
+function knownWords(path: readonly Command[], { flags, io }: Pick<Invocation, 'flags' | 'io'>): string[] {
+  const hasEndpoints = path[0]!.sharedFlags?.some(({ name }) => name === 'endpoints') === true
+  const endpoints = hasEndpoints ? endpointsOf(flags, io.env['ETCDCTL_ENDPOINTS']) : []
+  return [...path.map(({ name }) => name), ...flags.givenTexts(), ...endpoints]
+}
+
+/** The environment is applied to the flags only when the command connects. */
+function endpointsOf(flags: FlagSet, variable: string | undefined): readonly string[] {
+  return variable && !flags.changed('endpoints') ? variable.split(',') : flags.texts('endpoints')
+}
+
+function withoutScheme(word: string): string {
+  return word.replace(/^https?:\/\//, '')
 }

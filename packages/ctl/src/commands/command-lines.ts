@@ -16,7 +16,7 @@ export class CommandLines {
   /** @returns undefined at the end of the input */
   async next(): Promise<string | undefined> {
     const first = await this.#read()
-    if (first === undefined) return undefined
+    if (first === undefined || isComment(first)) return first
     const lines = [first]
     let state = follow(first, 'outside')
     while (state === 'inside') {
@@ -33,6 +33,10 @@ export class CommandLines {
   async #read(): Promise<string | undefined> {
     return this.#ahead.shift() ?? this.#io.readLine()
   }
+}
+
+export function isComment(line: string): boolean {
+  return line.trimStart().startsWith('#')
 }
 
 /** Whether a line ends inside a string. `broken` means that a string continued from earlier lines is malformed. */

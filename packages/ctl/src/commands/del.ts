@@ -2,6 +2,7 @@ import { etcdserverpb, quote } from '@etcd-ts/api'
 import { systemClock } from '@etcd-ts/platform/clock'
 import type { Invocation } from '../cli/command.ts'
 import type { FlagSet } from '../cli/flags.ts'
+import { withoutRedundant } from '../cli/surplus.ts'
 import { clientCommand } from '../connection/client-command.ts'
 import { messageViews } from '../output/display.ts'
 import { fieldLine, headerFields, keyValueFields } from '../output/fields.ts'
@@ -17,6 +18,7 @@ export const del = clientCommand({
   name: 'del',
   use: 'del [options] <key> [range_end]',
   argumentsMax: 'checked',
+  rangeEndAt: 1,
   short: 'Deletes a key or a range of keys',
   flags: [
     { name: 'prefix', type: 'bool', usage: 'all keys that start with <key>' },
@@ -43,7 +45,7 @@ export const del = clientCommand({
 
 export function deleteRequest(flags: FlagSet, args: readonly string[]): etcdserverpb.DeleteRangeRequestInit {
   const [key, end] = args
-  if (key === undefined || args.length > 2) {
+  if (key === undefined || withoutRedundant({ flags, args }, 2).length > 2) {
     throw badArguments('del command needs one argument as key and an optional argument as range_end')
   }
   checkRangeFlags(flags)

@@ -12,6 +12,7 @@ export const diff: Command = {
   name: 'diff',
   use: 'diff [options] <revision> <revision> [key] [range_end]',
   argumentsMax: 'checked',
+  rangeEndAt: 3,
   short: 'Shows how keys differ between two revisions',
   notes:
     'Revision 0 is the current revision. Without a key, all keys are compared. Each changed key is followed by its\n' +

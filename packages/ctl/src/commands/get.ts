@@ -35,6 +35,7 @@ export const get: Command = {
   name: 'get',
   use: 'get [options] <key> [range_end]',
   argumentsMax: 2,
+  rangeEndAt: 1,
   short: 'Reads a key or a range of keys',
   flags: [
     {

@@ -14,6 +14,7 @@ export const history: Command = {
   name: 'history',
   use: 'history [options] <key> [range_end]',
   argumentsMax: 'checked',
+  rangeEndAt: 1,
   short: 'Shows the change history of a key or a range of keys',
   notes:
     'Prints each change with its revision, including the changes of deleted keys. For compacted revisions, only the\n' +

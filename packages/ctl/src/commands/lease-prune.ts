@@ -19,8 +19,9 @@ export const prune: Command = {
   short: 'Revokes idle leases that have no keys',
   notes: [
     'Without --apply, does a dry run; -w json lists all leases. The leader checks each lease as it revokes it, so no key is',
-    'deleted. A leader of etcd cannot, and needs --force. Clients renew a lease every third of its TTL, so an --idle below',
-    'that also revokes leases that are in use. A leader change counts as a renewal.',
+    'deleted. A leader of etcd cannot, and needs --force, which is rejected through a proxy. Most clients renew a lease every',
+    'third of its TTL, so an --idle below that also revokes leases that are in use. etcd-cpp-apiv3 renews only just before the',
+    'TTL ends, so even the default can revoke its leases that have no keys. A leader change counts as a renewal.',
   ].join('\n'),
   flags: [
     {
@@ -69,7 +70,7 @@ async function run(invocation: Invocation): Promise<void> {
       `${error.message}: some leases have keys that this user may not read; use the root role`,
     )
   })
-  // A client renews at a third of the TTL, so only a lease past half of it is known to be abandoned.
+  // Most clients renew at a third of the TTL, so a lease past half of it is probably abandoned.
   const mayBeLive = ({ idleSeconds, ttlSeconds }: EmptyLease): boolean => idleSeconds < ttlSeconds / 2
   const isIdle = (lease: EmptyLease): boolean =>
     lease.idleSeconds * 1000 >= idleMs && (flags.changed('idle') || !mayBeLive(lease))

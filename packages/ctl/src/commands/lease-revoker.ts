@@ -1,23 +1,31 @@
 /** How `lease prune` revokes leases that it has found without keys. */
-import { ApiError, type etcdts } from '@etcd-ts/api'
+import { ApiError, type etcdserverpb, type etcdts } from '@etcd-ts/api'
 import type { Client } from '@etcd-ts/client'
+import { callErrorText } from '../connection/call-error.ts'
 import type { Session } from '../connection/session.ts'
 
 /** @returns the IDs of the leases that it has revoked */
 export type Revoker = (leases: readonly etcdts.IdleLease[]) => Promise<readonly bigint[]>
 
-/** @param options `isForced` allows plain revocations if no leader can check the leases @throws Error if that is needed */
+/** @param options `isForced` allows plain revocations if no leader can check the leases @throws Error if that is needed, or is set for a proxy */
 export async function revokerOf(
   session: Session,
   client: Client,
   { isForced }: { readonly isForced: boolean },
 ): Promise<Revoker> {
-  const leader = await checkingLeader(session, client)
-  if (leader) return async (leases) => (await leader.lease.revokeEmpty({ leases }, session)).revoked
+  const list = await client.cluster.memberList({}, session)
+  if (isForced && list.members.some(isProxy)) {
+    throw new Error(
+      "--force is not allowed through a gRPC proxy, whose namespace may hide the keys of a lease; pass a member's URL in --endpoints",
+    )
+  }
+  const leader = await checkingLeader(session, list)
+  if (!Array.isArray(leader))
+    return async (leases) => (await leader.lease.revokeEmpty({ leases }, session)).revoked
   if (!isForced) {
     throw new Error(
       'the leader is unreachable, or runs etcd or etcd-ts 1, so a key that is attached to a lease just before its revocation would be deleted; ' +
-        "pass the leader's URL in --endpoints, or add --force to accept that",
+        `pass the leader's URL in --endpoints, or add --force to accept that (${leader.join('; ')})`,
     )
   }
   const revoke = async ({ ID }: etcdts.IdleLease): Promise<bigint[]> => {
@@ -39,16 +47,36 @@ export function isGoneOrInUse(error: unknown): boolean {
   )
 }
 
-/** A client of the leader, if that has `revokeEmpty`. The advertised URLs come last, because they may lead anywhere. */
-async function checkingLeader(session: Session, client: Client): Promise<Client | undefined> {
-  const { header, members } = await client.cluster.memberList({}, session)
+/**
+ * A client of the leader, if that has `revokeEmpty`, or else why each URL failed. The advertised URLs come last, because they may lead
+ * to another cluster.
+ */
+async function checkingLeader(
+  session: Session,
+  { header, members }: etcdserverpb.MemberListResponse,
+): Promise<Client | string[]> {
+  const failures: string[] = []
   const probe = async (url: string): Promise<Client> => {
-    const candidate = await session.connect([url], { warns: false })
-    const response = await candidate.lease.revokeEmpty({}, session)
-    if (response.header?.clusterId !== header?.clusterId) throw new Error(`${url} is in another cluster`)
-    return candidate
+    try {
+      const candidate = await session.connect([url], { warns: false })
+      const response = await candidate.lease.revokeEmpty({}, session)
+      if (!session.endpoints.includes(url) && response.header?.clusterId !== header?.clusterId)
+        throw new Error('it is in another cluster')
+      return candidate
+    } catch (error) {
+      failures.push(`${url}: ${callErrorText(error)}`)
+      throw error
+    }
   }
-  const firstOf = (urls: readonly string[]): Promise<Client | undefined> =>
-    Promise.any(urls.map(probe)).catch(() => undefined)
-  return (await firstOf(session.endpoints)) ?? firstOf(members.flatMap(({ clientURLs }) => clientURLs))
+  const advertised = members
+    .flatMap((member) => (isProxy(member) ? [] : member.clientURLs))
+    .filter((url) => !session.endpoints.includes(url))
+  return Promise.any(session.endpoints.map(probe))
+    .catch(() => Promise.any(advertised.map(probe)))
+    .catch(() => failures)
+}
+
+/** A gRPC proxy lists itself, without an ID. */
+function isProxy({ ID }: etcdserverpb.Member): boolean {
+  return ID === 0n
 }

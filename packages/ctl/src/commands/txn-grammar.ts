@@ -94,6 +94,19 @@ function readQuoted(text: string): { readonly value: string; readonly rest: stri
 
 const WORD = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*|['"]/g
 
+/** Cuts `line` at the first unquoted word that starts with `#` and follows a complete command. @throws ExitError */
+export function withoutComment(line: string, isComplete: (words: readonly string[]) => boolean): string {
+  const start = line
+    .matchAll(WORD)
+    .find(
+      ({ 0: word, index }) =>
+        word.startsWith('#') &&
+        /\s/.test(line[index - 1] ?? '') &&
+        isComplete(splitWords(line.slice(0, index))),
+    )
+  return line.slice(0, start?.index)
+}
+
 /** Double-quoted words may contain Go escapes; single-quoted words are literal. @throws ExitError */
 export function splitWords(line: string): string[] {
   return Array.from(line.matchAll(WORD), ({ 0: word, index }) => {

@@ -2,8 +2,9 @@ import { setImmediate } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
 import { find, flagsOf } from '../cli/execute.ts'
 import { type Command, entriesOf, type Invocation } from '../cli/command.ts'
-import { rejectSurplus } from '../cli/surplus.ts'
-import { CommandLines } from './command-lines.ts'
+import { FlagSet } from '../cli/flags.ts'
+import { checkArguments } from '../cli/surplus.ts'
+import { CommandLines, isComment } from './command-lines.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { display, messageViews } from '../output/display.ts'
@@ -11,7 +12,7 @@ import { fieldLine, headerFields } from '../output/fields.ts'
 import { pairLines } from '../output/pairs.ts'
 import type { Style } from '../output/style.ts'
 import { openSession } from '../connection/session.ts'
-import { parseCompare, splitWords } from './txn-grammar.ts'
+import { parseCompare, splitWords, withoutComment } from './txn-grammar.ts'
 import { del, deleteFields, deleteLines, deleteRequest, warnOfRange } from './del.ts'
 import { get, rangeFields, rangeRequest } from './get.ts'
 import { put, putFields, putLines, putRequest } from './put.ts'
@@ -31,6 +32,7 @@ export const txn: Command = {
     '\t            TARGET: value, version, create (revision), mod (revision), lease (its ID, or 0)',
     '\t            OPERATOR: = != < >',
     '\toperation:  put, get or del with their flags and arguments; "double quotes" around spaces and newlines',
+    '\tcomment:    starts with #, on its own line, after a comparison, or after both arguments of an operation',
   ].join('\n'),
   flags: [{ name: 'interactive', short: 'i', type: 'bool', usage: 'print a prompt before each section' }],
   run,
@@ -60,7 +62,7 @@ async function run(invocation: Invocation): Promise<void> {
   const failure = await readSection(lines, (line) => parseOperation(line, io, session.style), {
     isLast: true,
   })
-  await rejectRest(lines)
+  await rejectRest(lines, io)
   // As in etcdctl, this request has no timeout.
   const response = await client.kv.txn({ compare, success, failure })
   const views = messageViews(TxnResponse, response)
@@ -84,23 +86,23 @@ async function readSection<Item>(
     if (line === undefined && !isLast) throw new ExitError(ExitCode.InvalidInput, 'EOF')
     const text = line?.trim() ?? ''
     if (text === '') return items
-    items.push(await parse(text))
+    if (!isComment(text)) items.push(await parse(text))
   }
 }
 
-/** Rejects lines that have arrived with the transaction. It does not wait for more, because the input may stay open. */
-async function rejectRest(lines: CommandLines): Promise<void> {
+/** Rejects lines that have arrived with the transaction. It waits for more only from a regular file, because other input may stay open. */
+async function rejectRest(lines: CommandLines, { inIsFile }: Io): Promise<void> {
   for (;;) {
-    const line = await Promise.race([lines.next(), setImmediate(undefined)])
+    const line = await (inIsFile ? lines.next() : Promise.race([lines.next(), setImmediate(undefined)]))
     if (line === undefined) return
-    if (line.trim() === '') continue
+    if (line.trim() === '' || isComment(line)) continue
     const text = 'more input follows the third section of the transaction; each empty line ends a section'
     throw new ExitError(ExitCode.InvalidInput, text)
   }
 }
 
 async function parseOperation(line: string, io: Io, style: Style): Promise<etcdserverpb.RequestOpInit> {
-  const words = splitWords(line)
+  const words = splitWords(withoutComment(line, hasAllArguments))
   if (words.length < 2) throw new ExitError(ExitCode.InvalidInput, `invalid txn compare request: ${line}`)
   const invalid = new ExitError(ExitCode.InvalidInput, `invalid txn request: ${line}`)
   const found = await find(operations, words).catch(() => {
@@ -118,7 +120,7 @@ async function parseOperation(line: string, io: Io, style: Style): Promise<etcds
     throw invalid
   }
   if (flags.bool('help')) throw invalid
-  rejectSurplus(found.path, args)
+  checkArguments(found.path, { flags, args, io })
   if (command === get) return { request: { case: 'requestRange', value: rangeRequest(flags, args) } }
   if (command === del) {
     const value = deleteRequest(flags, args)
@@ -128,6 +130,18 @@ async function parseOperation(line: string, io: Io, style: Style): Promise<etcds
   // Standard input holds the rest of the transaction, so `put` cannot read its value from there.
   const value = await putRequest({ flags, args }, () => Promise.resolve(new Uint8Array()))
   return { request: { case: 'requestPut', value } }
+}
+
+/** Each operation takes two arguments. Before that, a word with `#` is a key, a value or a range end. */
+function hasAllArguments(words: readonly string[]): boolean {
+  const flags = new FlagSet()
+  flags.add([put, get, del].flatMap((command) => command.flags ?? []))
+  try {
+    return flags.parse(words.slice(1)).length >= 2
+  } catch {
+    // The word is the value of a flag, or parsing the whole line reports the error.
+    return false
+  }
 }
 
 function txnLines(txnResponse: etcdserverpb.TxnResponse, hex: boolean): Uint8Array {

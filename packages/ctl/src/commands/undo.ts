@@ -25,6 +25,7 @@ export const undo: Command = {
   name: 'undo',
   use: 'undo [options] <key> [range_end]',
   argumentsMax: 'checked',
+  rangeEndAt: 1,
   short: 'Reverts keys to their values at an earlier revision',
   notes:
     'Without --apply, does a dry run and prints the changes like diff. Keys that are modified concurrently are not\n' +

@@ -80,6 +80,7 @@ const can = clientCommand({
   name: 'can',
   use: 'can [options] <user name> <read or write> <key> [endkey]',
   argumentsMax: 'checked',
+  rangeEndAt: 3,
   short: 'Checks whether a user has permission to read or write keys',
   notes: 'Prints "yes" and the roles that grant the permission, or prints "no" and exits with code 1.',
   flags: rangeFlags,

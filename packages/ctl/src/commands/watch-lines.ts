@@ -2,6 +2,7 @@
 import { prefixEnd, type WatchRequest } from '@etcd-ts/client'
 import { bytesOf, quote } from '@etcd-ts/api'
 import type { FlagSet } from '../cli/flags.ts'
+import { rejectBooleanEnd, withoutRedundant } from '../cli/surplus.ts'
 import { badArguments } from '../process/exit.ts'
 import { NO_END } from './get.ts'
 
@@ -33,7 +34,7 @@ export function watchWords(
   { interactive }: { readonly interactive: boolean },
 ): WatchWords {
   const { dashAt } = flags
-  const own = args.slice(0, dashAt)
+  const own = withoutRedundant({ flags, args: args.slice(0, dashAt) }, 2)
   const program = dashAt === undefined ? [] : args.slice(dashAt)
   if (dashAt !== undefined && program.length === 0) {
     throw badArguments('bad number of arguments (found separator --, but no commands)')
@@ -44,6 +45,7 @@ export function watchWords(
     throw badArguments('bad number of arguments (found conflicting environment key)')
   }
   if (inherited.length === 0 && args.length === 0) throw badArguments('bad number of arguments')
+  rejectBooleanEnd({ flags, args }, 1 - inherited.length)
   const range = [...inherited, ...own]
   if (range.length > 2) throw badArguments('bad number of arguments (put -- before a command to execute)')
   return { range, program }

@@ -4,6 +4,7 @@ import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Command, Invocation } from '../cli/command.ts'
 import { CommandLines } from './command-lines.ts'
 import { FlagSet } from '../cli/flags.ts'
+import { withoutRedundant } from '../cli/surplus.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { type Io, type StandardOutput, statusOutput } from '../process/io.ts'
 import { display } from '../output/display.ts'
@@ -66,7 +67,7 @@ async function run(invocation: Invocation): Promise<void> {
   const { args, flags, io } = invocation
   const inherited = rangeOfEnvironment(io.env)
   const interactive = flags.bool('interactive')
-  if (interactive && args.length > 0)
+  if (interactive && withoutRedundant(invocation, 0).length > 0)
     throw badArguments('watch -i accepts no arguments; it reads them from standard input')
   const words = interactive ? undefined : watchWords(flags, args, inherited, { interactive })
   const session = await openSession(invocation, { known: [WATCH_KEY, WATCH_RANGE_END] })

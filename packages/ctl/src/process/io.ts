@@ -10,6 +10,8 @@ export interface Io extends StandardOutput {
   readonly env: Readonly<Record<string, string | undefined>>
   /** Whether standard error is a terminal. */
   readonly errIsTerminal: boolean
+  /** Whether standard input is a regular file, so that reading it to its end cannot block. */
+  readonly inIsFile?: boolean
   /** Redacts the passwords of URLs. Drops the text if the write fails. */
   err(text: string): void
   /** Resolves when all output has been written. */

@@ -23,6 +23,10 @@ export class ProcessIo implements Io {
     return fstatSync(2).isCharacterDevice() && process.stderr.isTTY
   }
 
+  get inIsFile(): boolean {
+    return fstatSync(0).isFile()
+  }
+
   out(chunk: string | Uint8Array): void {
     this.#hasOutput = true
     try {

@@ -15,6 +15,7 @@ export const audit: Command = {
   name: 'audit',
   use: 'audit [options] <filename> [key] [range_end]',
   argumentsMax: 'checked',
+  rangeEndAt: 2,
   short: 'Shows writes and denied requests from an audit log',
   notes:
     'Reads the --audit-file of one member, which records the requests of its own clients, including the rotated files.\n' +

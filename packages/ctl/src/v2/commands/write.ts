@@ -59,7 +59,7 @@ export const set: Command = {
     const options = {
       ttl: ttlOf(invocation),
       prevValue: expectedValue(invocation, 'swap-with-value'),
-      prevIndex: flags.integer('swap-with-index'),
+      prevIndex: expectedIndex(invocation, 'swap-with-index'),
     }
     const response = await keysRequest(invocation, (signal) => writeKey(client, key, value, options, signal))
     printResponse(response, globals.text('output'), io)
@@ -120,7 +120,7 @@ export const rm: Command = {
       dir: invocation.flags.bool('dir'),
       recursive: invocation.flags.bool('recursive'),
       prevValue: expectedValue(invocation, 'with-value'),
-      prevIndex: invocation.flags.integer('with-index'),
+      prevIndex: expectedIndex(invocation, 'with-index'),
     }),
 }
 
@@ -144,6 +144,14 @@ function expectedValue({ flags }: Invocation, name: string): string {
   if (value === '' && flags.isGiven(name))
     throw failed(ExitCode.BadArguments, `--${name} must not be empty; compare the index instead`)
   return value
+}
+
+/** @throws Failure for 0, which the v2 API takes for no comparison */
+function expectedIndex({ flags }: Invocation, name: string): bigint {
+  const index = flags.integer(name)
+  if (index === 0n && flags.isGiven(name))
+    throw failed(ExitCode.BadArguments, `--${name} must not be 0; omit it for an unconditional change`)
+  return index
 }
 
 /** `--ttl` in seconds. It overflows as in etcdctl, which converts it to 64-bit nanoseconds. */
