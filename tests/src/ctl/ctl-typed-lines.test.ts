@@ -87,6 +87,7 @@ void test(`typed watches follow the keys that their words say (seed ${firstSeed}
 void test('a command that would drop a part of its input changes nothing', async (t) => {
   const server = await ServerProcess.start(t)
   const ctl = `etcdctl --endpoints=${server.endpoint}`
+  const v2 = `ETCDCTL_API=2 etcdctl --endpoints=${server.clientUrl}`
   const txn = (input: string): string => `printf '${input}' | ${ctl} txn`
   assert.equal((await paste(`${ctl} put a 'New York' ''`, '.')).code, 0)
   for (const [line, code, error] of [
@@ -108,8 +109,8 @@ void test('a command that would drop a part of its input changes nothing', async
     [`${ctl} put a please put`, 128, /at most 2 arguments/],
     [`${ctl} endpoint health 127.0.0.1`, 128, /accepts no arguments/],
     [txn('\\nput a b "#c"\\n\\n\\n'), 128, /at most 2 arguments/],
-    [`ETCDCTL_API=2 ${ctl} set a b --swap-with-index 0`, 1, /must not be 0/],
-    [`ETCDCTL_API=2 ${ctl} rm a --with-index 0`, 1, /must not be 0/],
+    [`${v2} set a b --swap-with-index 0`, 1, /must not be 0/],
+    [`${v2} rm a --with-index 0`, 1, /must not be 0/],
     [txn('\\ndel "a"z\\n\\n\\n'), 3, /missing space/],
     [`${ctl} get a --keys-only -w json | ${ctl} import - --apply`, 3, /no values/],
     [
