@@ -52,7 +52,7 @@ export const set: Command = {
     { names: ['swap-with-index'], type: 'int', usage: 'only if the key has this modified index' },
   ],
   async run(invocation) {
-    const { flags, globals, io } = invocation
+    const { globals, io } = invocation
     const client = await openClient(invocation)
     const key = keyOf(invocation)
     const value = await valueOf(invocation)
