@@ -96,6 +96,7 @@ void test('a command that would drop a part of its input changes nothing', async
     [txn('ver("a") = "1" ver("b") = "1"\\nput a 1\\n\\n\\n'), 3, /malformed comparison/],
     [txn('\\nput a 1\\n\\n\\nput b 1\\n'), 3, /more input follows/],
     [`${ctl} del a --prev-kv true`, 128, /write --prev-kv=true/],
+    [`${ctl} del --prev-kv true zoo`, 128, /start of a key range/],
     [`${ctl} del a --prev-kv FALSE`, 128, /write --prev-kv=false/],
     [`${ctl} undo a --apply true`, 128, /write --apply=true/],
     [`${ctl} get a --prefix true`, 128, /write --prefix=true/],

@@ -18,14 +18,20 @@ export function checkArguments(path: readonly Command[], parsed: Parsed & Pick<I
   if (text !== undefined) throw badArguments(text)
 }
 
-/** @throws ExitError for `KEY --flag true`, which would be the range from KEY to `true` */
+/** @throws ExitError for `KEY --flag true`, which would be the range from KEY to `true`, and for `--flag true KEY` */
 export function rejectBooleanEnd({ flags, args }: Parsed, rangeEndAt: number): void {
-  const flag = flags.detachedBooleans.get(rangeEndAt)
-  if (flag === undefined) return
-  const word = args[rangeEndAt]!
-  throw badArguments(
-    `"${word}" after ${flag} would be the end of a key range; write ${flag}=${word.toLowerCase()}, or put the range end before the flag`,
-  )
+  if (!args[rangeEndAt]) return
+  for (const [at, part] of [
+    [rangeEndAt, 'end'],
+    [rangeEndAt - 1, 'start'],
+  ] as const) {
+    const flag = flags.detachedBooleans.get(at)
+    if (flag === undefined) continue
+    const word = args[at]!
+    throw badArguments(
+      `"${word}" after ${flag} would be the ${part} of a key range; write ${flag}=${word.toLowerCase()}, or put the range ${part} before the flag`,
+    )
+  }
 }
 
 /** Omits the arguments after the first `countMax` that mean nothing: an empty one, and the `true` of `--flag true`. */
