@@ -27,6 +27,8 @@ export interface Limits {
   readonly catchUpBytes: number
   /** The data that a leader has accepted and not yet applied. */
   readonly unappliedBytes: number
+  /** Lowers `CHANGE_OVERRUN_MAX`, so that short simulations reach it. A recovery relies on it never being higher. */
+  readonly changeOverrun?: number | undefined
 }
 
 /** What a member has found on its disk. Its state machine is at the base of `log`. */

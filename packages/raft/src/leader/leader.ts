@@ -112,7 +112,7 @@ export class Leader {
 
   /** Commits the last entry of this term that a quorum holds, and tells the followers. @returns whether that is new */
   #commit(): boolean {
-    const { log, membership } = this.#host
+    const { log, membership, options } = this.#host
     let highest = log.committed
     for (const candidate of membership.voters) {
       const index = this.matchOf(candidate)
@@ -121,8 +121,9 @@ export class Leader {
     if (highest < this.termStart) return false
     // Only the last change can be unapplied, because a candidate first applies the others.
     const change = log.changes.at(-1) ?? 0
-    this.#isCommitHeld = change > log.applied && highest > change + CHANGE_OVERRUN_MAX
-    if (!log.commit(this.#isCommitHeld ? change + CHANGE_OVERRUN_MAX : highest)) return false
+    const indexMax = change + (options.limits.changeOverrun ?? CHANGE_OVERRUN_MAX)
+    this.#isCommitHeld = change > log.applied && highest > indexMax
+    if (!log.commit(this.#isCommitHeld ? indexMax : highest)) return false
     if (this.#earlyReads.length > 0 && this.hasCommitted)
       for (const read of this.#earlyReads.splice(0)) this.reads.start(read)
     for (const link of this.links.values()) link.prompt()

@@ -70,7 +70,7 @@ export class SimGroup {
     this.#openStore = openStore ?? ((_, chance) => new MemoryStore(chance, plant))
     this.founders = chooseFounders(random, focus)
     this.weather = chooseWeather(random, focus)
-    this.options = chooseMemberOptions(random)
+    this.options = chooseMemberOptions(random, seed)
     this.#crashPercentAtWork = random.chance(30) ? 1 : 0
     this.#reusesReadContexts = random.chance(40) || focus === 'reads'
     this.network = new SimNetwork(chooseNetwork(random, focus), random.fork(), (message) =>

@@ -135,12 +135,10 @@ export class Truth {
     if (!isLeader) return
     // Record new commits now: later checks need the entries, and a follower only learns what a leader committed.
     if (log.committed > previousCommit) {
-      if (wasLeaderOf === term && log.termAt(log.committed) !== term) {
-        throw new Violation(
-          `leader ${id} of term ${term} commits ${log.committed} of another term by counting`,
-        )
-      }
-      checkDurable(member, all)
+      // The limit after a membership change can stop a commit short of the term's first entry, which a quorum must still have.
+      const counted =
+        wasLeaderOf === term ? Math.max(log.committed, raft.leadership!.termStart) : log.committed
+      checkDurable(member, all, counted)
     }
     this.#checkProgress(member, all)
   }
@@ -230,12 +228,13 @@ export class Truth {
   }
 }
 
-function checkDurable({ id, raft }: Observed, all: readonly Observed[]): void {
-  const index = raft.log.committed
+function checkDurable({ id, raft }: Observed, all: readonly Observed[], index: number): void {
   const term = raft.log.termAt(index)!
   const holders = all.filter(({ durable }) => holdsEntry(durable, index, term)).map((member) => member.id)
   if (!raft.membership.isQuorum((voter) => holders.includes(voter))) {
-    throw new Violation(`leader ${id} commits ${index} of term ${term}, which is not on a quorum's disks`)
+    throw new Violation(
+      `leader ${id} commits ${raft.log.committed}, but ${index} of term ${term} is not on a quorum's disks`,
+    )
   }
 }
 

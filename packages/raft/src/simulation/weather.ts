@@ -115,7 +115,7 @@ export function chooseFounders(random: SimRandom, focus: Focus | undefined): big
   return [1n, 2n, 3n, 4n, 5n, 6n, 7n].slice(0, random.pick([1, 2, 3, 3, 3, 4, 5, 5, 7]))
 }
 
-export function chooseMemberOptions(random: SimRandom): MemberOptions {
+export function chooseMemberOptions(random: SimRandom, seed: number): MemberOptions {
   return {
     electionTicks: random.pick([4, 10, 10]),
     preVote: random.chance(60),
@@ -125,6 +125,8 @@ export function chooseMemberOptions(random: SimRandom): MemberOptions {
       inflightBytes: random.pick([100, Infinity, Infinity]),
       catchUpBytes: random.pick([0, 2000, Infinity]),
       unappliedBytes: random.pick([200, Infinity]),
+      // Not drawn, so that it does not shift the other choices of a seed.
+      changeOverrun: seed % 4 === 0 ? seed % 3 : undefined,
     },
   }
 }
