@@ -78,16 +78,16 @@ export function replayIntactPart(
   return collector.finish(dir)
 }
 
+/** Returns the last consecutive segments, without those that end before `index`. A snapshot's record is in none of those. */
+export function runFrom(written: readonly SegmentName[], index: number): SegmentName[] {
+  const run = lastRun(written)
+  const first = run.findLastIndex((segment) => segment.index <= index)
+  return run.slice(Math.max(0, first))
+}
+
 export function validSnapshots(disk: Disk, dir: string, since: number): SnapshotPoint[] {
   const { written, blank } = listWritten(disk, dir)
-  const run = lastRun(written)
-  // A snapshot's record is never in a segment that ends before its index.
-  const segments = run.slice(
-    Math.max(
-      0,
-      run.findLastIndex(({ index }) => index <= since),
-    ),
-  )
+  const segments = runFrom(written, since)
   const found: { point: SnapshotPoint; segment: SegmentName }[] = []
   let commit = 0
   // The first segment may have no entry yet.
@@ -138,7 +138,7 @@ const TERM_TAG = 0x10
 /** The size of the omitted field. */
 const TYPE_BYTES = 2
 
-function decodeEntry({ bytes, dataStart, dataEnd }: FrameReader): raftpb.Entry {
+export function decodeEntry({ bytes, dataStart, dataEnd }: FrameReader): raftpb.Entry {
   const entry = raftpb.Entry.decode(bytes, dataStart, dataEnd)
   const { type, term, index } = entry
   const missing = bytes[dataStart] === TERM_TAG ? TYPE_BYTES : 0
@@ -162,7 +162,7 @@ function decodeState({ bytes, dataStart, dataEnd }: FrameReader): raftpb.HardSta
   return state
 }
 
-function decodeSnapshot({ bytes, dataStart, dataEnd }: FrameReader): walpb.Snapshot {
+export function decodeSnapshot({ bytes, dataStart, dataEnd }: FrameReader): walpb.Snapshot {
   return walpb.Snapshot.decode(bytes, dataStart, dataEnd)
 }
 
@@ -174,7 +174,7 @@ export function lastIndexAfter(reader: FrameReader, lastIndex: number): number {
   return lastIndex
 }
 
-interface RecordSink {
+export interface RecordSink {
   /** The index of the last entry or snapshot consumed. */
   readonly lastIndex: number
   /** Consumes the reader's current record, whose bytes are valid only during the call. */
@@ -232,7 +232,7 @@ export function lostSegment(dir: string, { name }: SegmentName): WalError {
   return corruptAt(join(dir, name), 0, 'the segment has no records')
 }
 
-function readSegment(
+export function readSegment(
   disk: Disk,
   dir: string,
   segment: SegmentName,

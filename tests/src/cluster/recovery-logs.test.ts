@@ -160,6 +160,31 @@ void test(
   },
 )
 
+void test(
+  'one member whose log reaches back vouches for another with the same last entry',
+  { skip },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, {
+      size: 4,
+      flags: ['--snapshot-count=10', '--snapshot-catchup-entries=1'],
+    })
+    // Of members with equal logs, the first by name is recovered.
+    const [hiding, whole, leader] = cluster.members as [ClusterMember, ClusterMember, ClusterMember]
+    await cluster.moveLeader(leader)
+    await hiding.stop()
+    for (let i = 0; i < 25; i++) await leader.grpc.call(Put, { key, value: toBytes('early') })
+    await hiding.start()
+    await hiding.receivedSnapshot()
+    const { header } = await cluster.call(Put, { key, value: toBytes('acknowledged') })
+    await cluster.settled()
+    await Promise.all(cluster.members.map((member) => member.kill()))
+    assert.match(await runRecover([hiding, whole]), /No acknowledged write is missing/)
+    prepareRecovery([hiding, whole], header!.clusterId)
+    await Promise.all([hiding.start(), whole.start()])
+    assert.deepEqual([await valueAt(hiding), [hiding, whole].flatMap(doubtsOf)], ['acknowledged', []])
+  },
+)
+
 void test('a log with hundreds of membership changes is recovered', { skip, ...tier('long') }, async (t) => {
   const cluster = await ClusterProcess.start(t, { flags: ['--strict-reconfig-check=false'] })
   const { header } = await cluster.call(Put, { key, value: toBytes('acknowledged') })

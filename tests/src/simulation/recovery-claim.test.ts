@@ -12,6 +12,15 @@ void test(`no recovery vouches for a state that lacks an acknowledged write, in 
     await underSeed(seed, async () => assert.equal(new RecoveryClaimRun(seed).run(), undefined))
 })
 
+void test('nor does one whose databases have a lagging consistent index, as in etcd 3.4', async () => {
+  const view = (survey: Survey): Survey => {
+    const applied = { index: survey.log!.history.start.index, term: 0 }
+    return { ...survey, database: { ...survey.database!, applied } }
+  }
+  for (const seed of tried)
+    await underSeed(seed, async () => assert.equal(new RecoveryClaimRun(seed, view).run(), undefined))
+})
+
 const blindSpots: Record<string, (history: LogHistory, applied: number) => LogHistory> = {
   'the changes that a survivor has applied': (history, applied) => {
     return { ...history, changes: history.changes.filter(({ index }) => index > applied) }

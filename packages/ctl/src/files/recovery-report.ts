@@ -101,7 +101,10 @@ function certaintyOf(plan: RecoveryPlan): string {
   if (changeIndex === undefined)
     return `Acknowledged writes may be missing: ${found}, and ${needed} are needed to be certain.\n${advice}`
   const [change, logs] = isHidden
-    ? [`the log starts after entry ${changeIndex}, and may hide a recent change of voters`, `${whole} voters`]
+    ? [
+        `the log starts after entry ${changeIndex}, and may hide a recent change of voters`,
+        `${whole} of the known voters`,
+      ]
     : [`the voters changed recently, at entry ${changeIndex}`, `${whole} of those ${voters} voters`]
   return (
     `Acknowledged writes may be missing: ${change}.\n` +

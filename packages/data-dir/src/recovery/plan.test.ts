@@ -8,11 +8,11 @@ import { planRecovery } from './plan.ts'
 import type { Survey } from './survey.ts'
 
 const member = (id: bigint, isLearner = false): Member => {
-  return { id, name: `m${id}`, peerUrls: [], clientUrls: [], isLearner }
+  return { id, name: `m${id}`, peerUrls: [`http://m${id}`], clientUrls: [], isLearner }
 }
 
-function addition(index: number, id: bigint): raftpb.Entry {
-  const context = Buffer.from(memberJson(member(id)))
+function addition(index: number, id: bigint, urlsOf = id): raftpb.Entry {
+  const context = Buffer.from(memberJson({ ...member(urlsOf), id }))
   const data = raftpb.ConfChange.encode({
     type: raftpb.ConfChangeType.ConfChangeAddNode,
     nodeId: id,
@@ -215,6 +215,12 @@ for (const [name, directory, doubt] of [
   ['one that is not committed does not', { ...removed, changes: [removal(10, 3n), removal(11, 9n)], log: '11/2', db: '10/2' }, 10],
   ['the only voter before an addition has every write', { firstVoters: [1n], changes: [addition(10, 2n)], ...ending(10) }, undefined],
   ['the added voter may lack some', { firstVoters: [2n], changes: [addition(10, 1n)], ...ending(10) }, 10],
+  ['a database of etcd 3.4 can have a removal beyond its consistent index', { ...removed, log: '10/2', db: '9/0', commit: 10 }, 10],
+  ['or an addition', { firstVoters: [2n], changes: [addition(10, 1n)], log: '10/2', db: '9/0', commit: 10 }, 10],
+  ['rejected additions add no voters', { changes: [addition(10, 5n, 2n), addition(11, 6n, 2n)], ...ending(12) }, undefined],
+  ['nor do those that will be rejected', { changes: [addition(10, 5n, 2n), addition(11, 6n, 2n)], log: '11/2', db: '9/2' }, undefined],
+  ['an addition that is undone later was not rejected', { changes: [addition(9, 3n), removal(10, 3n)], ...ending(10) }, 10],
+  ['that of a removed ID was', { ...removed, changes: [removal(10, 3n), addition(11, 3n)], ...ending(11) }, undefined],
   ['a snapshot may hide a change', { snapshot: '10/2', ...ending(12) }, 10],
   ['enough committed entries settle what a snapshot hides', { snapshot: '10/2', ...ending(SETTLED) }, undefined],
 ] satisfies Array<[string, Parameters<typeof survey>[1], number | undefined]>) {
@@ -223,6 +229,24 @@ for (const [name, directory, doubt] of [
     assert.deepEqual([whole >= needed, changeIndex], [doubt === undefined, doubt])
   })
 }
+
+void test('any log with the same last entry may prove the claim, in either order', () => {
+  const voters = [1n, 2n, 3n, 5n]
+  const hiding = survey(1n, { voters, snapshot: '10/2', ...ending(12) })
+  const whole = survey(2n, { voters, ...ending(12) })
+  for (const surveys of [
+    [hiding, whole],
+    [whole, hiding],
+  ]) {
+    const { certainty } = planRecovery(surveys)
+    assert.deepEqual([certainty.whole, certainty.needed, certainty.changeIndex], [2, 2, undefined])
+  }
+})
+
+void test('a stale row of the database does not keep its peer URL from a new voter', () => {
+  const directory = survey(1n, { voters: [1n, 2n], log: '10/2', db: '9/2', changes: [addition(10, 5n, 4n)] })
+  assert.deepEqual(planRecovery([directory]).voterSets[0]?.ids, [1n, 2n, 5n])
+})
 
 void test('directories of different clusters are not mixed, and empty ones are no use', () => {
   const [one, other] = [survey(1n, { log: '9/2' }), survey(2n, { log: '9/2' })]

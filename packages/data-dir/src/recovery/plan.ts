@@ -1,7 +1,7 @@
 import type { Member } from '../members/member.ts'
 import type { LogPosition } from '../log/stored-log.ts'
 import { type Memberships, type VoterSet, membershipsOf } from './memberships.ts'
-import type { Survey, SurveyedDatabase, SurveyedLog } from './survey.ts'
+import type { LogHistory, Survey, SurveyedDatabase, SurveyedLog } from './survey.ts'
 
 /** The latest state that can be recovered from some data directories of a cluster that has lost its quorum. */
 export interface RecoveryPlan extends Memberships {
@@ -50,7 +50,7 @@ export function planRecovery(surveys: readonly Survey[]): RecoveryPlan {
   }
   const databases = surveys.flatMap(({ database }) => database ?? [])
   const newest = databases.toSorted((a, b) => b.applied.index - a.applied.index)[0]
-  const { members: unsorted, voterSets } = membershipsOf(newest, best.log?.log?.history)
+  const { members: unsorted, voterSets } = membershipsOf(newest, historyUpTo(best.last, surveys))
   const members = unsorted.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const certainties = voterSets.map((voters) => certaintyOf(surveys, voters, best.last))
   const { log } = best.from
@@ -82,6 +82,15 @@ function statesOf(survey: Survey, all: readonly Survey[]): State[] {
     states.push({ from: survey, log: undefined, database: survey, last })
   }
   return states
+}
+
+/** Logs with the same last entry are equal, so each may tell the earliest start or the highest commit index. */
+function historyUpTo({ index, term }: LogPosition, surveys: readonly Survey[]): LogHistory | undefined {
+  const histories = surveys.flatMap(({ log }) =>
+    log?.last.index === index && log.last.term === term ? log.history : [],
+  )
+  const longest = histories.toSorted((a, b) => a.start.index - b.start.index)[0]
+  return longest && { ...longest, commit: Math.max(...histories.map(({ commit }) => commit)) }
 }
 
 /** Whether the WAL continues from the database's last applied entry. */

@@ -3,7 +3,7 @@ import { type RowReader, readConsistentIndex } from '@etcd-ts/backend'
 import { DamagedRowsError, hashStoredHistory } from '@etcd-ts/mvcc'
 import { messageOf, systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
 import { CHANGE_OVERRUN_MAX } from '@etcd-ts/raft'
-import { SnapshotStore, Wal } from '@etcd-ts/wal'
+import { SnapshotStore, Wal, readChanges } from '@etcd-ts/wal'
 import { formatOf } from '../database/copy-database.ts'
 import { inspectDatabase } from '../database/inspect-database.ts'
 import { hasMark } from '../database/marks.ts'
@@ -11,7 +11,7 @@ import { memberDatabase } from '../database/member-database.ts'
 import { withBboltFile, withDataFile } from '../database/read-database.ts'
 import { checkStopped } from '../lock-member.ts'
 import { LostSnapshotError } from '../log/lost-files.ts'
-import { findStartSnapshot, isOfRestore, pointOf } from '../log/start-snapshot.ts'
+import { findStartSnapshot, isAmong, isOfRestore, pointOf } from '../log/start-snapshot.ts'
 import { type LogPosition, type SalvagedLog, lastEntryOf, salvageLog } from '../log/stored-log.ts'
 import { type Member, parseMember } from '../members/member.ts'
 import type { DataPaths } from '../paths.ts'
@@ -74,9 +74,7 @@ export interface Survey {
  * @throws Error if it is not a data directory, or a member is running on it
  */
 export async function surveyDirectory(paths: DataPaths, { isLocked = false } = {}): Promise<Survey> {
-  if (!systemDisk.exists(paths.member)) {
-    throw new Error(`${paths.dataDir} is not a data directory: ${paths.member} does not exist`)
-  }
+  checkExists(paths)
   if (!isLocked) checkStopped(paths)
   const faults = new Set<string>()
   const onFault = (fault: string): unknown => faults.add(fault)
@@ -94,6 +92,25 @@ export async function surveyDirectory(paths: DataPaths, { isLocked = false } = {
   const lost = lostSnapshot(paths)
   if (lost !== undefined) onFault(lost)
   return { paths, log, database, lacksSnapshot: lost !== undefined, faults: [...faults] }
+}
+
+/**
+ * Returns the revision of a locked directory's database, or 0 if that is unusable. The WAL is not read.
+ *
+ * @throws Error if it is not a data directory
+ */
+export async function surveyRevision(paths: DataPaths): Promise<number> {
+  checkExists(paths)
+  try {
+    return (await surveyDatabase(await memberDatabase(paths))).revision
+  } catch {
+    return 0 // a restore is the remedy for such a database
+  }
+}
+
+function checkExists({ dataDir, member }: DataPaths): void {
+  if (!systemDisk.exists(member))
+    throw new Error(`${dataDir} is not a data directory: ${member} does not exist`)
 }
 
 function lostSnapshot(paths: DataPaths): string | undefined {
@@ -132,21 +149,45 @@ function surveyLog(
     snapshot: restored ?? pointOf(snapshot),
     last,
     terms,
-    history: historyOf(paths, log),
+    history: readHistory(paths, log),
     isIntact: log.isIntact && !isCut,
   }
 }
 
 /** Reads back past recent snapshots, which could hide a change that is not settled (see `memberships.ts`). */
-function historyOf(paths: DataPaths, log: SalvagedLog): LogHistory {
+function readHistory(paths: DataPaths, log: SalvagedLog): LogHistory {
   const commit = log.hardState?.commit ?? 0
-  const { snapshot, entries } = extendBack(paths, log, commit - CHANGE_OVERRUN_MAX)
+  const earlier = readEarlierChanges(paths, log.snapshotIndex, commit - CHANGE_OVERRUN_MAX)
+  const { snapshot } = earlier ?? log
+  const later = log.entries.filter(({ type }) => type === raftpb.EntryType.EntryConfChange)
   return {
     start: pointOf(snapshot),
     confState: snapshot?.metadata?.confState ?? { voters: [], learners: [] },
-    changes: entries.filter(({ type }) => type === raftpb.EntryType.EntryConfChange),
+    changes: [...(earlier?.changes ?? []), ...later],
     commit,
   }
+}
+
+/**
+ * Returns the changes up to index `end`, and the snapshot that they follow, if the WAL has one before `end`.
+ *
+ * @param settled changes up to this index are not needed
+ */
+function readEarlierChanges(
+  paths: DataPaths,
+  end: number,
+  settled: number,
+): { snapshot: raftpb.Snapshot | undefined; changes: raftpb.Entry[] } | undefined {
+  if (end <= Math.max(settled, 0)) return undefined
+  const files = new SnapshotStore(systemDisk, paths.snap)
+  const since = pointOf(files.readNewest(({ index }) => index <= settled)).index
+  const { starts, changes } = readChanges(systemDisk, paths.wal, since)
+  for (const start of starts.filter(({ index }) => index < end)) {
+    const snapshot = files.readNewest((point) => isAmong([start], point))
+    if (snapshot !== undefined || start.index === 0)
+      return { snapshot, changes: changes.filter(({ index }) => index > start.index && index <= end) }
+  }
+  return undefined
 }
 
 /**
@@ -154,19 +195,16 @@ function historyOf(paths: DataPaths, log: SalvagedLog): LogHistory {
  * member's database.
  */
 function longestLog(paths: DataPaths, applied: number, onFault: (fault: string) => void): SalvagedLog {
-  return (
-    attemptLog(paths, applied, onFault) ??
-    extendBack(paths, salvageLog(systemDisk, paths, Infinity, onFault), 0)
-  )
-}
-
-/** Reads `log` from earlier snapshots, for as long as it stays intact and starts after `index`. */
-function extendBack(paths: DataPaths, log: SalvagedLog, index: number): SalvagedLog {
-  if (log.snapshotIndex <= Math.max(index, 0)) return log
-  const earlier = attemptLog(paths, log.snapshotIndex - 1, () => undefined)
-  // A snapshot from the leader leaves a gap.
-  const isWhole = earlier?.isIntact === true && lastEntryOf(earlier).index === lastEntryOf(log).index
-  return isWhole ? extendBack(paths, earlier, index) : log
+  const own = attemptLog(paths, applied, onFault)
+  if (own !== undefined) return own
+  let log = salvageLog(systemDisk, paths, Infinity, onFault)
+  while (log.snapshotIndex > 0) {
+    const earlier = attemptLog(paths, log.snapshotIndex - 1, () => undefined)
+    // A snapshot from the leader leaves a gap.
+    if (earlier?.isIntact !== true || lastEntryOf(earlier).index !== lastEntryOf(log).index) break
+    log = earlier
+  }
+  return log
 }
 
 function attemptLog(

@@ -11,6 +11,7 @@ import {
   restoreSnapshot,
   salvageLog,
   surveyDirectory,
+  surveyRevision,
 } from '@etcd-ts/data-dir'
 import { type Disk, messageOf } from '@etcd-ts/platform'
 import { Wal } from '@etcd-ts/wal'
@@ -92,13 +93,11 @@ export async function openSource(
     logger.info('this member has data of the cluster to replace', {
       'cluster-id': hexId(config.replaceCluster!),
     })
-  const survey = hasOldData ? await surveyDirectory(paths, { isLocked: true }) : undefined
-  const oldRevision = survey?.database?.revision ?? 0
   if (snapshot !== FROM_MEMBERS) {
     const id = bootstrapMemberId(peerUrls, Buffer.from(random.bytes(16)).toString('hex'))
     const hasFile = (): boolean => disk.stat(snapshot)?.kind === 'file'
     return {
-      oldRevision,
+      oldRevision: hasOldData ? await surveyRevision(paths) : 0,
       position: () => (hasFile() ? { term: 0, index: 0 } : undefined),
       fingerprint: () => (hasFile() ? fingerprintOf(disk, snapshot) : undefined),
       restore(target) {
@@ -118,7 +117,9 @@ export async function openSource(
       },
     }
   }
-  if (survey === undefined) return undefined
+  if (!hasOldData) return undefined
+  const survey = await surveyDirectory(paths, { isLocked: true })
+  const oldRevision = survey.database?.revision ?? 0
   const log = survey.log && {
     memberId: hexId(survey.log.memberId),
     last: survey.log.last,
