@@ -75,8 +75,7 @@ void test('a compaction makes a diverged member resync without an alarm, and its
   const kept = join(member.server.dataDir, 'member', 'snap', 'db.diverged')
   const dataDir = join(makeTempDir(t, 'restore'), 'data')
   await runWell(ourUtlCommand(), 'snapshot', 'restore', kept, '--skip-hash-check', `--data-dir=${dataDir}`)
-  const { endpoint, log } = await ServerProcess.start(t, { dataDir })
-  await log.waitFor(/matches the majority/, { from: 0, timeoutMs: WAIT_MS })
+  const { endpoint } = await ServerProcess.start(t, { dataDir })
   assert.equal(await runWell(ourCtlCommand(), `--endpoints=${endpoint}`, 'get', 'key'), 'key\nwrong\n')
 })
 

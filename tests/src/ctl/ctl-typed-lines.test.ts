@@ -97,6 +97,8 @@ void test('a command that would drop a part of its input changes nothing', async
     [txn('\\nput a 1\\n\\n\\nput b 1\\n'), 3, /more input follows/],
     [`${ctl} del a --prev-kv true`, 128, /write --prev-kv=true/],
     [`${ctl} del --prev-kv true zoo`, 128, /start of a key range/],
+    [`${ctl} del /a --prev-kv 1`, 128, /write --prev-kv=true/],
+    [`${ctl} defrag --endpoints=127.0.0.1:1 ${server.clientUrl}`, 128, /accepts no arguments/],
     [`${ctl} del a --prev-kv FALSE`, 128, /write --prev-kv=false/],
     [`${ctl} undo a --apply true`, 128, /write --apply=true/],
     [`${ctl} get a --prefix true`, 128, /write --prefix=true/],

@@ -26,10 +26,11 @@ export function rejectBooleanEnd({ flags, args }: Parsed, rangeEndAt: number): v
     [rangeEndAt - 1, 'start'],
   ] as const) {
     const flag = flags.detachedBooleans.get(at)
-    if (flag === undefined) continue
     const word = args[at]!
+    // Flags often precede a range, and the shorter words may well be its start.
+    if (flag === undefined || (part === 'start' && !/^(true|false)$/i.test(word))) continue
     throw badArguments(
-      `"${word}" after ${flag} would be the ${part} of a key range; write ${flag}=${word.toLowerCase()}, or put the range ${part} before the flag`,
+      `"${word}" after ${flag} would be the ${part} of a key range; write ${flag}=${/^[ty1]/i.test(word)}, or put the range ${part} before the flag`,
     )
   }
 }
@@ -45,7 +46,9 @@ export function withoutRedundant({ flags, args }: Parsed, countMax: number): str
 function knownWords(path: readonly Command[], { flags, io }: Pick<Invocation, 'flags' | 'io'>): string[] {
   const hasEndpoints = path[0]!.sharedFlags?.some(({ name }) => name === 'endpoints') === true
   const endpoints = hasEndpoints ? endpointsOf(flags, io.env['ETCDCTL_ENDPOINTS']) : []
-  return [...path.map(({ name }) => name), ...flags.givenTexts(), ...endpoints]
+  const words = [...path.map(({ name }) => name), ...flags.givenTexts(), ...endpoints]
+  // One of several endpoints is meant to select that one.
+  return endpoints.length > 1 ? words.filter((word) => !endpoints.includes(word)) : words
 }
 
 /** The environment is applied to the flags only when the command connects. */

@@ -9,13 +9,19 @@ import type { Survey, SurveyedDatabase } from './survey.ts'
  * between the others. That is the only way to detect divergent data, or a corrupted value in a database without checksums.
  *
  * @returns the surveys, with a fault added to each that differs. If a majority of the members agrees, or all
- *   that are not known to be wrong, the other databases are treated as corrupt; otherwise all are kept
+ *   that no CORRUPT alarm names, the other databases are treated as corrupt; otherwise all are kept
  */
 export async function compareData(surveys: readonly Survey[]): Promise<readonly Survey[]> {
   const revisions = new Set(surveys.flatMap(({ database }) => database?.revision ?? []))
-  let compared = surveys
+  let compared = withoutDiverged(surveys)
   for (const revision of [...revisions].sort((a, b) => a - b)) compared = await compareAt(compared, revision)
   return compared
+}
+
+/** A database that a majority has contradicted is only a last resort. The others may have compacted the revisions that would show it. */
+function withoutDiverged(surveys: readonly Survey[]): readonly Survey[] {
+  if (!surveys.some(({ database }) => database?.isDiverged === false)) return surveys
+  return surveys.map((survey) => (survey.database?.isDiverged ? { ...survey, database: undefined } : survey))
 }
 
 /** Compares the databases that have reached `revision`. */
@@ -29,7 +35,7 @@ async function compareAt(surveys: readonly Survey[], revision: number): Promise<
   for (const [i, { hash }] of hashes.entries()) groups.add(hash, holders[i]!)
   if (groups.size === 1) return surveys
   const memberCount = Math.max(...databases.map(({ members }) => members.length))
-  const right = groups.majorityOf(memberCount) ?? unsuspectedGroup(groups, databases)
+  const right = groups.majorityOf(memberCount) ?? groupWithoutAlarm(groups, databases)
   return surveys.map((survey) => {
     if (!holders.includes(survey) || right?.includes(survey) === true) return survey
     const fault = `${survey.database!.path}: the data at revision ${revision} differs from the other directories`
@@ -41,15 +47,14 @@ async function compareAt(surveys: readonly Survey[], revision: number): Promise<
   })
 }
 
-/** Returns the only group without a member that has diverged or that a CORRUPT alarm names, if there is exactly one. */
-function unsuspectedGroup(
+/** Returns the only group without a member that a CORRUPT alarm names, if there is exactly one. */
+function groupWithoutAlarm(
   groups: HashGroups<number, Survey>,
   databases: readonly SurveyedDatabase[],
 ): readonly Survey[] | undefined {
   const corruptIds = databases.flatMap((database) => database.corruptIds)
-  const isSuspected = ({ log, database }: Survey): boolean =>
-    database!.isDiverged || (log !== undefined && corruptIds.includes(log.memberId))
-  const left = [...groups].map(([, group]) => group).filter((group) => !group.some(isSuspected))
+  const isNamed = ({ log }: Survey): boolean => log !== undefined && corruptIds.includes(log.memberId)
+  const left = [...groups].map(([, group]) => group).filter((group) => !group.some(isNamed))
   return left.length === 1 ? left[0] : undefined
 }
 

@@ -8,6 +8,7 @@ import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { removeMembership } from '../backup/back-up-member.ts'
 import { removeAlarms } from '../database/compact-rows.ts'
 import { type CopyOptions, type DatabaseFormat, copyDatabase } from '../database/copy-database.ts'
+import { clearMark } from '../database/marks.ts'
 import { createLog } from '../log/create-log.ts'
 import { holdsV2Data } from '../log/v2-content.ts'
 import { confStateJson, confStateOf } from '../members/conf-state.ts'
@@ -136,6 +137,8 @@ async function fill(draft: DataPaths, options: RestoreOptions): Promise<Revision
       replaceMembers(copy, members)
       // CORRUPT stays, because it may be about this very data.
       removeAlarms(copy, etcdserverpb.AlarmType.NOSPACE)
+      // This data is now that of all members.
+      clearMark(copy, 'stateDiverged')
       const old = copy.revision()
       const bump = firstRevision ? firstRevision(old) - old : options.bumpRevision
       revisions = { old, bump }

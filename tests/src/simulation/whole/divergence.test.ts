@@ -99,6 +99,14 @@ void test('a leader on which the compaction fails resyncs', async (t) => {
   await resynced(cluster, node)
 })
 
+void test('a follower on which alone the compaction succeeds resyncs', async (t) => {
+  const cluster = await start(t)
+  const node = cluster.follower
+  diverge(cluster, node, 1)
+  assert.equal(await cluster.ask(Compact, { revision: BigInt(node.parts.store.revision) }, node), '')
+  await resynced(cluster, node)
+})
+
 void test('a compaction that fails on all members is no mismatch', async (t) => {
   const cluster = await start(t)
   assert.match(await cluster.ask(Compact, { revision: 1000n }), /future revision/)

@@ -23,8 +23,14 @@ async function open(t: TestContext, serve = (exchange: Exchange): void => exchan
   const budget = new MemoryBudget(Infinity)
   const limits = { requestBytesMax: 1000, stallTimeoutMs: 60_000 }
   const webSockets = new GatewayWebSockets(limits, failingBarrier)
-  const http = createHttpServer(() => assert.fail(), { barrier: failingBarrier, budget })
-  http.on('upgrade', (request, _socket, head) => webSockets.accept(request, head, serve))
+  const http = createHttpServer(
+    () => assert.fail(),
+    { barrier: failingBarrier, budget },
+    {
+      accepts: () => true,
+      handle: (request, head) => webSockets.accept(request, head, serve),
+    },
+  )
   let unreadBytes = 0
   let accepted: Socket | undefined
   const server = createServer((socket) => {

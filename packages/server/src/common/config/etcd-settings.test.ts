@@ -80,8 +80,8 @@ function outcomeOf(key: string, type: string, spell = (name: string) => name): s
   return ranking.find((outcome) => results.includes(outcome))!
 }
 
-/** `logger` and `proxy` have only one behaviour. `CORS` is the key `cors`, which takes no map. */
-const NO_OTHER_VALUE = new Set(['logger', 'proxy', 'Proxy', 'CORS'])
+/** `logger`, `proxy` and `experimental-enable-v2v3` have only one behaviour. `CORS` is the key `cors`, which takes no map. */
+const NO_OTHER_VALUE = new Set(['logger', 'proxy', 'Proxy', 'experimental-enable-v2v3', 'CORS'])
 /** It restricts nothing in etcd. */
 const DEAD_IN_ETCD = 'ClientTLSInfo.ServerName'
 const RESTRICTS =

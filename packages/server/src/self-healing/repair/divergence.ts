@@ -45,13 +45,13 @@ export interface DivergenceParts extends MajorityParts {
   readonly leaderTransfer: Pick<LeaderTransfer, 'toOneOf'>
   readonly proposer: Pick<Proposer, 'alarm'>
   readonly resync: Pick<Resync, 'resyncFrom'>
-  /** Called before the resync, which may be over before anything polls `isAside`. */
-  onDiverged(): void
+  /** Called when `isAside` has changed. A resync may be over before anything would poll it. */
+  onAsideChange(): void
 }
 
 export class Divergence {
   /** Whether the member must not serve its data. It follows the mark `stateDiverged`, which a snapshot can also bring or remove. */
-  isAside = false
+  isAside: boolean
   readonly #parts: DivergenceParts
   #announced: Mismatch | undefined
   /** The compaction of the last mismatch that named this member, and that of the last one after which it has compared its data. */
@@ -62,7 +62,7 @@ export class Divergence {
 
   constructor(parts: DivergenceParts) {
     this.#parts = parts
-    this.#readMark()
+    this.isAside = this.#isMarked
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -123,10 +123,16 @@ export class Divergence {
     }
   }
 
-  #readMark(): void {
+  get #isMarked(): boolean {
     const { config, backend } = this.#parts
-    this.isAside = config.autoRepair && hasMark(backend, 'stateDiverged')
+    return config.autoRepair && hasMark(backend, 'stateDiverged')
+  }
+
+  #readMark(): void {
+    const wasAside = this.isAside
+    this.isAside = this.#isMarked
     if (!this.isAside) this.#sourceIds = []
+    if (this.isAside !== wasAside) this.#parts.onAsideChange()
   }
 
   /** @returns false if the next attempt should be delayed */
@@ -160,8 +166,7 @@ export class Divergence {
         },
       )
       setMark(backend, 'stateDiverged')
-      this.isAside = true
-      this.#parts.onDiverged()
+      this.#readMark()
       await backend.commit()
       return
     }

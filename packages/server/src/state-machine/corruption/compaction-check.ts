@@ -96,7 +96,7 @@ export class CompactionCheck {
     if (ahead.length === 0) return
     const { revision } = store
     for (const id of ahead) this.#differing.set(id, store.compactedRevision)
-    this.#mismatch = { revision, memberIds: [memberId] }
+    this.#mismatch = { revision, memberIds: ahead.length > (responses.length + 1) / 2 ? [memberId] : ahead }
     metrics.mvcc.hashChecks.compaction.mismatch++
     logger.error('Detected compaction hash mismatch', {
       'leader-id': hexId(memberId),
