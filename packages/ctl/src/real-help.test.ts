@@ -19,8 +19,8 @@ type Check = (
   flag: readonly string[],
 ) => Promise<string | undefined> | string | undefined
 
-/** The v2 proxy of 3.5 is not implemented, and starting a member in its place would do harm. */
-const REJECTED: readonly string[] = ['--proxy=readonly', '--proxy=on']
+/** The v2 proxy and v2v3 of 3.5 are not implemented, and starting a member without them would do harm. */
+const REJECTED: readonly string[] = ['--proxy=readonly', '--proxy=on', '--experimental-enable-v2v3=0']
 
 /** What etcd does not accept by itself either, or would not enforce, and a command line in which it is accepted. */
 const COMPLETED: Readonly<Record<string, string>> = {

@@ -1,4 +1,4 @@
-import type { etcdts } from '@etcd-ts/api'
+import type { etcdserverpb, etcdts } from '@etcd-ts/api'
 import type { ClusterFacts, ExaminedMember, Remedy } from './finding-types.ts'
 import type { MemberFacts } from './member-facts.ts'
 
@@ -72,6 +72,12 @@ export class ClusterView {
   /** All members hold the same data, so in a mixed cluster a member of etcd-ts speaks for those of etcd. */
   get report(): etcdts.ReportResponse | undefined {
     return [...this.working, ...this.responding].find(({ facts }) => facts.report)?.facts.report
+  }
+
+  /** A member that is cut off may still report an alarm that has been cleared. */
+  alarms(type: etcdserverpb.AlarmType): etcdts.ReportedAlarm[] {
+    const members = this.working.length > 0 ? this.working : this.responding
+    return members.flatMap(({ facts }) => facts.alarms).filter((alarm) => alarm.type === type)
   }
 
   get leases(): LeaseCounts {

@@ -1,3 +1,4 @@
+import { etcdserverpb } from '@etcd-ts/api'
 import { mergeCounts } from './activity.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { Finding, Remedy } from './finding-types.ts'
@@ -18,9 +19,15 @@ export function leakedLeases(view: ClusterView): Finding[] {
 }
 
 export function pruneLeases(view: ClusterView): Remedy[] {
+  // By default a lease is spared for half of its TTL. A cluster that rejects all writes cannot wait that long.
+  const isFull = view.alarms(etcdserverpb.AlarmType.NOSPACE).length > 0
+  const prune = ['lease', 'prune', ...(isFull ? ['--idle=30s'] : [])]
+  const isLedByEtcd = (view.leader ? view.leader.facts.report : view.report) === undefined
   return [
-    ...view.remedy('previewLeases', ['lease', 'prune']),
-    ...view.remedy('pruneLeases', ['lease', 'prune', '--apply']),
+    ...view.remedy('previewLeases', prune),
+    ...(isLedByEtcd
+      ? view.remedy('forcePruneLeases', [...prune, '--apply', '--force'])
+      : view.remedy('pruneLeases', [...prune, '--apply'])),
   ]
 }
 

@@ -1,4 +1,4 @@
-import { etcdserverpb, type etcdts } from '@etcd-ts/api'
+import { etcdserverpb } from '@etcd-ts/api'
 import { type ClusterView, highest } from './cluster-view.ts'
 import type { Finding, Remedy, SpaceFigures } from './finding-types.ts'
 import { pruneLeases } from './findings-leaks.ts'
@@ -24,14 +24,8 @@ const LONG_TIMEOUT = '--command-timeout=5m'
 
 /** The CORRUPT alarm, and at most one finding about space. */
 export function storeFindings(view: ClusterView): Finding[] {
-  // A member that is cut off may still report an alarm that has been cleared.
-  const members = view.working.length > 0 ? view.working : view.responding
-  const alarms = members.flatMap(({ facts }) => facts.alarms)
-  const corrupt = alarms.filter(({ type }) => type === CORRUPT)
-  const space = spaceFinding(
-    view,
-    alarms.filter(({ type }) => type === NOSPACE),
-  )
+  const corrupt = view.alarms(CORRUPT)
+  const space = spaceFinding(view)
   if (corrupt.length === 0) return space
   const alarm: Finding = {
     kind: 'corrupt',
@@ -43,7 +37,7 @@ export function storeFindings(view: ClusterView): Finding[] {
   return [alarm, ...space.map((finding) => ({ ...finding, remedies: [] }))]
 }
 
-function spaceFinding(view: ClusterView, alarms: readonly etcdts.ReportedAlarm[]): Finding[] {
+function spaceFinding(view: ClusterView): Finding[] {
   const fullest = highest(view.responding, ({ facts }) => shareOf(facts.countedBytes, facts))
   if (fullest === undefined) return []
   const { facts } = fullest
@@ -54,6 +48,7 @@ function spaceFinding(view: ClusterView, alarms: readonly etcdts.ReportedAlarm[]
     cause: causeOf(facts, view),
   }
   const remedies = spaceRemedies(view, figures)
+  const alarms = view.alarms(NOSPACE)
   if (alarms.length > 0) {
     const clearsItself = alarms.every(({ memberId }) =>
       alarms.some((alarm) => alarm.memberId === memberId && alarm.clearsItself),

@@ -159,7 +159,7 @@ void test('a leader that demotes itself looks at the new quorum only with the ne
 
 const overrun = Array.from({ length: CHANGE_OVERRUN_MAX + 1 }, () => 'x')
 
-void test('a leader commits only so many entries after a change that it has not applied', () => {
+void test('a leader commits a limited number of entries after a change that it has not applied', () => {
   const { cluster, a } = ledByA()
   a.isApplyStalled = true
   a.propose('-c', ...overrun)
