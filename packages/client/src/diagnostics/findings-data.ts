@@ -21,7 +21,7 @@ function ownDifference({ details: { comparison } }: ClusterView): Found | undefi
   return { members: minority.length > 0 ? minority : involved, evidence: comparison.differences[0].evidence }
 }
 
-/** A leader's report stands until the next compaction. If the hashes match now, it has been repaired since. */
+/** A leader's report can stand until the next compaction. If the hashes match now, it has been repaired since. */
 function reportedDifference(view: ClusterView): Found | undefined {
   const reports = view.responding.flatMap(({ facts }) => facts.report ?? [])
   const ids = highest(reports, ({ mismatchRevision }) => mismatchRevision)?.mismatchedMembers ?? []

@@ -186,7 +186,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const watches = new WatchHub({ ...member, onFailed: (error) => tasks.fail(error) })
   const state = { ...member, versionGate, alarms, alarmOrigins, applier, watches }
   const v2Barrier = new V2Barrier(state)
-  const snapshots = new Snapshots({ ...state, v2Barrier })
+  const isDiverged = (): boolean => selfHealing.divergence.isAside
+  const snapshots = new Snapshots({ ...state, v2Barrier, isDiverged })
   const defragmenter = new Defragmenter(member)
   const prefixQuotas = config.quotaPrefixRules.length === 0 ? undefined : new PrefixQuotas(member)
   const spaceWarnings = new SpaceWarnings({ ...member, quota })

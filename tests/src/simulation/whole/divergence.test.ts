@@ -1,12 +1,13 @@
 // A member that a majority contradicts steps aside and resyncs, while the others take writes.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { etcdserverpb, mvccpb } from '@etcd-ts/api'
+import { etcdserverpb, etcdts, mvccpb } from '@etcd-ts/api'
 import { toBytes, watchCreate } from '@etcd-ts/testkit'
 import { OperatedCluster } from '../operated-cluster.ts'
 import type { Node } from '../sim-node.ts'
 
 const { Compact, Put, Range, Txn } = etcdserverpb.KVService
+const { MemberRemove } = etcdserverpb.ClusterService
 const { Alarm } = etcdserverpb.MaintenanceService
 const { Watch } = etcdserverpb.WatchService
 const key = toBytes('key')
@@ -89,6 +90,8 @@ for (const role of ['leader', 'follower'] as const)
       await resynced(cluster, node)
       await cluster.pass(5000)
       assert.equal(countOf(cluster, 'resynced the database'), 1)
+      // `doctor` would go on reporting it.
+      for (const { parts } of cluster.nodes) assert.equal(parts.corruptionChecks.mismatch, undefined)
     })
 
 void test('a leader on which the compaction fails resyncs', async (t) => {
@@ -157,6 +160,7 @@ void test('a diverged member serves no data, also after a restart, while the oth
     const success = [{ request: { case: 'requestRange', value: read } }] as const
     assert.match(await cluster.ask(Txn, { success: [...success] }, node), REJECTION)
     assert.match(await cluster.ask(Put, { key }, node), REJECTION)
+    assert.match(await cluster.ask(etcdts.DiagnosticsService.Usage, {}, node), REJECTION)
     assert.equal(await cluster.ask(Put, { key: toBytes('other') }), '')
   }
   await assertAside()
@@ -178,6 +182,77 @@ void test('a diverged member still votes, and resyncs from the last of the major
   cluster.end(other, 'kill')
   assert.equal(await cluster.ask(Put, { key: toBytes('other') }), '')
   release()
+  await resynced(cluster, node)
+})
+
+for (const restarts of [false, true])
+  void test(`a diverged leader sends a follower no snapshot, and hands over${restarts ? ' after a restart' : ''}`, async (t) => {
+    const cluster = await start(t, 3, '--snapshot-count=20', '--snapshot-catchup-entries=5')
+    const leader = cluster.leader!
+    const [node, behind] = cluster.nodes.filter((each) => each !== leader) as [Node, Node]
+    withholdDatabases(cluster)
+    diverge(cluster, node)
+    await compact(cluster)
+    await logged(cluster, 'failed to resync')
+    await cluster.pass(1000)
+    cluster.end(behind, 'kill')
+    for (let i = 0; i < 80; i++) assert.equal(await cluster.ask(Put, { key: toBytes('other') }), '')
+    await cluster.pass(1000)
+    cluster.end(leader, 'kill')
+    if (restarts) {
+      cluster.end(node, 'kill')
+      cluster.start(node)
+    }
+    cluster.start(behind)
+    await cluster.until('the diverged member leads', () => cluster.leader === node)
+    await cluster.pass(20_000)
+    assert.equal(countOf(cluster, 'applied snapshot'), 0)
+    assert.equal(valueAt(behind), 'right')
+
+    cluster.start(leader)
+    await resynced(cluster, node)
+    await cluster.until('the snapshot', () => behind.isReady, 120_000)
+    assert.equal(await cluster.ask(Range, { key }, behind), '')
+    assert.deepEqual(cluster.nodes.map(valueAt), ['right', 'right', 'right'])
+  })
+
+void test('two diverged members do not outvote the last healthy one', async (t) => {
+  const cluster = await start(t, 5)
+  const leader = cluster.leader!
+  const [first, second, ...removed] = cluster.nodes.filter((each) => each !== leader) as [Node, Node, Node]
+  withholdDatabases(cluster)
+  for (const each of cluster.nodes) write(each, each === first || each === second ? 'wrong' : 'right')
+  await compact(cluster)
+  await cluster.until('both step aside', () => countOf(cluster, 'differs from the majority;') === 2)
+  await cluster.pass(10_000)
+  for (const { parts } of removed) assert.equal(await cluster.ask(MemberRemove, { ID: parts.memberId }), '')
+  for (const node of [first, second]) {
+    cluster.end(node, 'kill')
+    cluster.start(node)
+  }
+  await cluster.until('the restarts', () => first.isReady && second.isReady)
+  assert.equal(await cluster.ask(Put, { key: toBytes('other') }), '')
+  await compact(cluster)
+  await cluster.pass(20_000)
+  for (const node of [first, second]) assert.match(await cluster.ask(Range, { key }, node), REJECTION)
+  assert.equal(await cluster.ask(Range, { key }, leader), '')
+  assert.equal(valueAt(leader), 'right')
+})
+
+void test('a member that restarts before it could compare its data is told again', async (t) => {
+  const cluster = await start(t)
+  const [node, other] = cluster.nodes.filter((each) => each !== cluster.leader) as [Node, Node]
+  diverge(cluster, node)
+  await cluster.pass(1000)
+  cluster.end(other, 'kill')
+  await compact(cluster)
+  await logged(cluster, 'failed to compare the data')
+  await cluster.pass(3000)
+  cluster.end(node, 'kill')
+  cluster.start(node)
+  await cluster.until('the restart', () => node.isReady)
+  await cluster.pass(3000)
+  cluster.start(other)
   await resynced(cluster, node)
 })
 

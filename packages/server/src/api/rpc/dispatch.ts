@@ -3,7 +3,7 @@
  * checked against the member's state, authenticated and authorized. `method-table.ts` says what applies to which method.
  * A complex txn is authenticated first, because the other stages have to decode it.
  */
-import { ApiError, type ServiceMethod, decodeInSteps, etcdserverpb, isComplex } from '@etcd-ts/api'
+import { ApiError, type ServiceMethod, decodeInSteps, etcdserverpb, etcdts, isComplex } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type {
   CallContext,
@@ -62,6 +62,7 @@ const LOCAL_READS = new Set<ServiceMethod>([
   KVService.Txn,
   LeaseService.LeaseLeases,
   MaintenanceService.Snapshot,
+  etcdts.DiagnosticsService.Usage,
 ])
 
 /**

@@ -5,7 +5,8 @@
  *     a mismatch of compaction hashes ─┬─► compare ─► a majority differs ─► step aside ─► resync
  *     a disarmed CORRUPT alarm ────────┘
  *
- * The member that has found a mismatch POSTs to `/members/mismatch/REVISION` of each member that it names.
+ * The member that has found a mismatch POSTs to `/members/mismatch/REVISION` of each member that it names. It repeats that until
+ * the response has a verdict, because a member that restarts forgets both the report and its compaction hashes.
  *
  * @see docs/internals/decisions/0036-divergence.md
  */
@@ -20,6 +21,7 @@ import { CLUSTER_HEADER, askPeer } from '../../consensus/membership/ask-peer.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { LeaderTransfer } from '../../consensus/membership/leader-transfer.ts'
 import type { Proposer } from '../../consensus/raft/proposer.ts'
+import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import type { Alarms } from '../../state-machine/apply/alarms.ts'
 import type { Mismatch } from '../../state-machine/corruption/compaction-check.ts'
 import type { CorruptionChecks } from '../../state-machine/corruption/corruption-checks.ts'
@@ -34,14 +36,22 @@ const ROUND_MS = 1000
 /** An attempt makes all voters hash their stores, or one send its database. So the pause after each failure doubles, up to this. */
 const PAUSE_ROUNDS_MAX = 60
 
+/**
+ * What a member has made of a report, as the status of its response. `same` includes a finished resync. `undecided` is final too:
+ * there is no majority, or the member has `--auto-repair=false`.
+ */
+const Verdict = { same: 200, pending: 202, undecided: 204 } as const
+type Verdict = (typeof Verdict)[keyof typeof Verdict]
+
 const ADVICE = 'see "Data inconsistency" in docs/operations/recovery.md'
 
 export interface DivergenceParts extends MajorityParts {
   readonly config: Pick<ServerConfig, 'autoRepair'>
   readonly cluster: Cluster
   readonly backend: Backend
+  readonly loop: MajorityParts['loop'] & Pick<RaftLoop, 'committedIndex' | 'matchOf'>
   readonly alarms: Pick<Alarms, 'corrupt' | 'isCorrupt'>
-  readonly corruptionChecks: Pick<CorruptionChecks, 'mismatch'>
+  readonly corruptionChecks: Pick<CorruptionChecks, 'mismatch' | 'clearMismatch'>
   readonly leaderTransfer: Pick<LeaderTransfer, 'toOneOf'>
   readonly proposer: Pick<Proposer, 'alarm'>
   readonly resync: Pick<Resync, 'resyncFrom'>
@@ -54,9 +64,12 @@ export class Divergence {
   isAside: boolean
   readonly #parts: DivergenceParts
   #announced: Mismatch | undefined
+  /** The members to which `#announced` must be sent in the next round. */
+  #recipients = new Set<bigint>()
   /** The compaction of the last mismatch that named this member, and that of the last one after which it has compared its data. */
   #reportedRevision: number | undefined
   #comparedRevision: number | undefined
+  #verdict: Verdict = Verdict.undecided
   /** The majority that contradicts this member. It is kept so that one of them suffices for the resync. */
   #sourceIds: readonly bigint[] = []
 
@@ -85,8 +98,10 @@ export class Divergence {
   }
 
   /** Makes the member compare its data, once for each compaction whose hashes differ. */
-  reportMismatch(revision: number): void {
-    if (this.#parts.config.autoRepair) this.#reportedRevision = revision
+  reportMismatch(revision: number): Verdict {
+    if (!this.#parts.config.autoRepair) return Verdict.undecided
+    this.#reportedRevision = revision
+    return this.isAside || revision !== this.#comparedRevision ? Verdict.pending : this.#verdict
   }
 
   /** @returns false for another path */
@@ -97,30 +112,37 @@ export class Divergence {
     if (request.headers[CLUSTER_HEADER] !== hexId(this.#parts.cluster.id))
       sendError(response, 412, 'cluster ID mismatch')
     else if (!Number.isSafeInteger(revision)) sendError(response, 400, 'invalid revision')
-    else {
-      this.reportMismatch(revision)
-      response.writeHead(204).end()
-    }
+    else response.writeHead(this.reportMismatch(revision)).end()
     return true
   }
 
   #announce(signal: AbortSignal): void {
-    const { memberId, cluster, corruptionChecks, peerHttp, requestTimeoutMs } = this.#parts
+    const { cluster, corruptionChecks } = this.#parts
     const { mismatch } = corruptionChecks
-    if (mismatch === undefined || mismatch === this.#announced) return
+    if (mismatch === undefined) return
+    if (mismatch !== this.#announced) this.#recipients = new Set(mismatch.memberIds)
     this.#announced = mismatch
-    for (const member of cluster.members().filter(({ id }) => mismatch.memberIds.includes(id))) {
-      if (member.id === memberId) this.reportMismatch(mismatch.revision)
-      else
-        askPeer(peerHttp, member, {
-          path: MISMATCH_PATH + mismatch.revision,
-          method: 'POST',
-          clusterId: cluster.id,
-          timeoutMs: requestTimeoutMs,
-          signal,
-          read: () => undefined,
-        }).catch(() => undefined) // the next check finds the mismatch again
+    const recipients = this.#recipients
+    const report = async (member: Member): Promise<void> => {
+      const status = await this.#sendReport(member, mismatch.revision, signal)
+      if (status === Verdict.same) corruptionChecks.clearMismatch(member.id, mismatch.revision)
+      else if (status !== Verdict.undecided) recipients.add(member.id)
     }
+    for (const member of cluster.members()) if (recipients.delete(member.id)) void report(member)
+  }
+
+  /** @returns the status of the response, or `pending` without one */
+  async #sendReport(member: Member, revision: number, signal: AbortSignal): Promise<number> {
+    const { memberId, cluster, peerHttp, requestTimeoutMs } = this.#parts
+    if (member.id === memberId) return this.reportMismatch(revision)
+    return askPeer(peerHttp, member, {
+      path: MISMATCH_PATH + revision,
+      method: 'POST',
+      clusterId: cluster.id,
+      timeoutMs: requestTimeoutMs,
+      signal,
+      read: ({ status }) => status,
+    }).catch(() => Verdict.pending)
   }
 
   get #isMarked(): boolean {
@@ -132,20 +154,33 @@ export class Divergence {
     const wasAside = this.isAside
     this.isAside = this.#isMarked
     if (!this.isAside) this.#sourceIds = []
+    if (wasAside && !this.isAside) this.#verdict = Verdict.same
     if (this.isAside !== wasAside) this.#parts.onAsideChange()
   }
 
   /** @returns false if the next attempt should be delayed */
   async #attempt(signal: AbortSignal): Promise<boolean> {
-    const { cluster, backend, alarms } = this.#parts
+    const { memberId, cluster, backend, alarms } = this.#parts
     const isReported = this.#reportedRevision !== this.#comparedRevision
     if (!this.isAside && !isReported && !hasMark(backend, 'stateInDoubt')) return true
     const sources = (): Member[] => cluster.members().filter(({ id }) => this.#sourceIds.includes(id))
-    if (sources().length === 0) await this.#compare()
+    try {
+      if (sources().length === 0) await this.#compare()
+    } finally {
+      // A diverged leader sends no snapshots, so a follower that needs one could never take part in the comparison.
+      if (sources().length > 0) await this.#transferLeadership(sources())
+      else if (this.isAside) await this.#transferLeadership(cluster.othersThan(memberId))
+    }
     if (sources().length === 0) return !this.isAside
     // An alarm leaves the decision to an operator, who disarms it.
     if (alarms.corrupt && !hasMark(backend, 'stateInDoubt')) return true
     return this.#resync(sources(), signal)
+  }
+
+  /** Passes over the peers that are behind, because they may need a snapshot. */
+  #transferLeadership(peers: readonly Member[]): Promise<void> {
+    const { loop, leaderTransfer } = this.#parts
+    return leaderTransfer.toOneOf(peers.filter(({ id }) => (loop.matchOf(id) ?? 0) >= loop.committedIndex))
   }
 
   async #compare(): Promise<void> {
@@ -155,6 +190,7 @@ export class Divergence {
     const wasDisarmed = hasMark(backend, 'stateInDoubt')
     const majority = await findMajority(this.#parts)
     this.#comparedRevision = revision
+    this.#verdict = majority.is === 'same' ? Verdict.same : Verdict.undecided
     if (majority.is === 'different') {
       this.#sourceIds = majority.memberIds
       if (!config.autoRepair) return
@@ -188,9 +224,8 @@ export class Divergence {
 
   /** @returns false if all sources run etcd @throws the error of the last source that has failed */
   async #resync(sources: readonly Member[], signal: AbortSignal): Promise<boolean> {
-    const { memberId, backend, leaderTransfer, resync, logger } = this.#parts
+    const { memberId, backend, resync, logger } = this.#parts
     const fields = { 'local-member-id': hexId(memberId) }
-    await leaderTransfer.toOneOf(sources)
     const errors: unknown[] = []
     for (const source of sources) {
       const wasDisarmed = hasMark(backend, 'stateInDoubt')

@@ -47,10 +47,17 @@ export class CompactionCheck {
     this.#parts = parts
   }
 
-  /** The last mismatch, until each peer that differed has matched again or has been removed. */
+  /** The last mismatch, until it is cleared, or each peer that differed has matched again or has been removed. */
   get mismatch(): Mismatch | undefined {
     const lasts = [...this.#differing.keys()].some((id) => this.#parts.cluster.member(id) !== undefined)
     return lasts ? this.#mismatch : undefined
+  }
+
+  /** Takes a member off the mismatch at `revision`, because it has the majority's data now. */
+  clearMismatch(id: bigint, revision: number): void {
+    if (this.#mismatch?.revision !== revision) return
+    const memberIds = this.#mismatch.memberIds.filter((each) => each !== id)
+    this.#mismatch = memberIds.length === 0 ? undefined : { revision, memberIds }
   }
 
   /** Checks the newest compaction for which every member still has a hash. @returns the ids that an alarm would name */

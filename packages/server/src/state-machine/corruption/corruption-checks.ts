@@ -71,6 +71,11 @@ export class CorruptionChecks {
     return this.#compactions.mismatch
   }
 
+  /** @see CompactionCheck.clearMismatch */
+  clearMismatch(id: bigint, revision: number): void {
+    this.#compactions.clearMismatch(id, revision)
+  }
+
   /** Compares a restarting member's data with its peers' before it joins. @throws Error if a peer's hash differs */
   async initialCheck(): Promise<void> {
     const { memberId, store, logger } = this.#parts

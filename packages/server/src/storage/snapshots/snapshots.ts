@@ -49,6 +49,8 @@ export interface SnapshotsParts extends StateParts, DiscardedV2DataParts {
   readonly loop: RaftLoop
   readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
   readonly v2Barrier: OutgoingFilter
+  /** Whether a majority has other data. A snapshot would then replace a follower's data with a second wrong copy. */
+  readonly isDiverged: () => boolean
   readonly tasks: Tasks
   readonly clock: Clock
   readonly logger: Logger
@@ -190,11 +192,11 @@ export class Snapshots implements SnapshotKeeper {
 
   /** @returns whether the recipient has stored the snapshot */
   async #send(message: Message): Promise<boolean> {
-    const { applier, loop, clock, v2Barrier } = this.#parts
+    const { applier, loop, clock, v2Barrier, isDiverged } = this.#parts
     const { to } = message
     const isBehind = loop.appliedIndex < applier.replayIndex
     if (isBehind || this.#sendingTo.has(to) || this.#sendingTo.size >= SENDING_MAX) return false
-    if (!v2Barrier.passes(message)) return false
+    if (isDiverged() || !v2Barrier.passes(message)) return false
     this.#sendingTo.add(to)
     const isDelivered = await this.#sendState(message)
     this.#sendingTo.delete(to)

@@ -26,6 +26,8 @@ import { headerOf } from './compatibility.ts'
 import { type LeaseEndpointsParts, serveLease, isLeasePath } from './lease-endpoints.ts'
 import type { SelfHealingState } from '../../api/self-healing-state.ts'
 
+const INCONSISTENT = 'the data of this member may be inconsistent'
+
 export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly announcedVersion: string
   readonly cluster: Cluster
@@ -241,6 +243,11 @@ async function serveHash(
   const { store, logger } = parts
   const revision = await requestedRevision(parts, request, response)
   if (revision === undefined) return
+  // Data that a majority has contradicted must not count towards another majority.
+  if (parts.selfHealing.condition.is === 'diverged') {
+    sendError(response, 503, INCONSISTENT)
+    return
+  }
   const gone = new AbortController()
   response.once('close', () => gone.abort(CALLER_GONE))
   cancelOnHalfClose(response)
@@ -301,7 +308,7 @@ async function serveStateRequest(
   const indexMin = Number(targetOf(request).searchParams.get('index') ?? Infinity)
   // A repair compares no hashes first, and a second copy of wrong data could outvote the right one.
   if (parts.selfHealing.condition.is === 'diverged' || (indexMin !== Infinity && parts.isInDoubt())) {
-    sendError(response, 503, 'the data of this member may be inconsistent')
+    sendError(response, 503, INCONSISTENT)
     return
   }
   if (parts.selfHealing.repairState !== undefined) {
