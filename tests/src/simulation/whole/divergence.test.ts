@@ -240,7 +240,7 @@ void test('two diverged members do not outvote the last healthy one', async (t) 
 })
 
 void test('a member that restarts before it could compare its data is told again', async (t) => {
-  const cluster = await start(t)
+  const cluster = await start(t, 3, '--compact-hash-check-time=30s')
   const [node, other] = cluster.nodes.filter((each) => each !== cluster.leader) as [Node, Node]
   diverge(cluster, node)
   await cluster.pass(1000)
