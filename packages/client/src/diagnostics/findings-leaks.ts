@@ -22,12 +22,11 @@ export function pruneLeases(view: ClusterView): Remedy[] {
   // By default a lease is spared for half of its TTL. A cluster that rejects all writes cannot wait that long.
   const isFull = view.alarms(etcdserverpb.AlarmType.NOSPACE).length > 0
   const prune = ['lease', 'prune', ...(isFull ? ['--idle=30s'] : [])]
-  const isLedByEtcd = (view.leader ? view.leader.facts.report : view.report) === undefined
   return [
     ...view.remedy('previewLeases', prune),
-    ...(isLedByEtcd
-      ? view.remedy('forcePruneLeases', [...prune, '--apply', '--force'])
-      : view.remedy('pruneLeases', [...prune, '--apply'])),
+    ...(view.leader?.facts.report?.canRevokeEmpty
+      ? view.remedy('pruneLeases', [...prune, '--apply'])
+      : view.remedy('forcePruneLeases', [...prune, '--apply', '--force'])),
   ]
 }
 

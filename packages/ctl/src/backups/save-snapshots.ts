@@ -92,8 +92,10 @@ async function saveSnapshot(keeping: Keeping, v2: V2Poll, endpoint: string): Pro
     await writeFileFrom(systemDisk, draft, withCheckedDigest(chunks))
     const member = await hashOfMember(keeping, endpoint, 0)
     // Later v2 changes need a store to follow. A snapshot has none if it was empty, or if the member runs etcd.
-    const whole = v2IndexIn(draft) === 0 && writer.v2Index > 0
-    const { name } = await writer.add(draft, member, await catchUp(keeping, v2, { whole }))
+    const hasV2Data = v2IndexIn(draft) > 0
+    const timeMs = await catchUp(keeping, v2, { whole: !hasV2Data && writer.v2Index > 0 })
+    if (hasV2Data) v2.reportIfUnimplemented()
+    const { name } = await writer.add(draft, member, timeMs)
     return await store.fetch(name)
   } finally {
     await rm(store.drafts, { recursive: true, force: true })

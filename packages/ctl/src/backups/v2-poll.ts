@@ -3,11 +3,14 @@ import { RpcError } from '@etcd-ts/client'
 import type { V2Changes } from '@etcd-ts/data-dir'
 import { Code } from '@etcd-ts/grpc/call'
 import { TIMER_MS_MAX, systemClock } from '@etcd-ts/platform'
+import { logLine } from '../connection/environment.ts'
 import type { Keeping } from './keeping.ts'
 import { OtherClusterError, checkCluster } from './one-cluster.ts'
 
 /** Calls are spread over the members, and share their turns with others. This many reach each member in practice. */
 const ATTEMPTS_PER_ENDPOINT = 3
+
+const ADVICE = 'pass the URL of a member of etcd-ts 2 in --endpoints, or upgrade the gRPC proxy'
 
 /** The v2 store is behind the backups, so the cluster has been restored, even if its v3 data does not show that. */
 export class V2WentBackError extends OtherClusterError {}
@@ -16,6 +19,7 @@ export class V2WentBackError extends OtherClusterError {}
 export class V2Poll {
   readonly #keeping: Keeping
   #isUnimplemented = false
+  #hasReported = false
 
   constructor(keeping: Keeping) {
     this.#keeping = keeping
@@ -33,7 +37,9 @@ export class V2Poll {
     let failure: unknown
     for (let left = ATTEMPTS_PER_ENDPOINT * client.endpoints.length; left > 0;) {
       try {
-        return await this.#request(whole)
+        const changes = await this.#request(whole)
+        this.#isUnimplemented = false
+        return changes
       } catch (error) {
         if (signal.aborted || error instanceof OtherClusterError) throw error
         const isUnimplemented = error instanceof RpcError && error.code === Code.Unimplemented
@@ -44,7 +50,15 @@ export class V2Poll {
     }
     if (failure !== undefined) throw failure
     this.#isUnimplemented = true
+    if (writer.v2Index > 0) this.reportIfUnimplemented()
     return undefined
+  }
+
+  /** For a cluster that is known to have v2 data. Its v3 changes must still be saved, so this is no failure. */
+  reportIfUnimplemented(): void {
+    if (!this.#isUnimplemented || this.#hasReported) return
+    this.#hasReported = true
+    logLine(this.#keeping.io, 'error', 'changes of v2 keys are not being saved', { advice: ADVICE })
   }
 
   /** The timeout applies to each response, because the whole store may take long. */

@@ -147,7 +147,7 @@ export class FlagSet {
       if (arg.startsWith('--')) this.#parseLong(arg, queue)
       else if (arg.startsWith('-') && arg.length > 1) this.#parseShort(arg, queue)
       else rest.push(arg)
-      if (/^(true|false|yes|no|[tf01])$/i.test(queue[0] ?? '') && this.#isBareBoolean(arg))
+      if (/^(true|false|yes|no|on|off|[tfyn01])$/i.test(queue[0] ?? '') && this.#isBareBoolean(arg))
         this.detachedBooleans.set(rest.length, arg)
     }
     return rest

@@ -30,7 +30,7 @@ export function rejectBooleanEnd({ flags, args }: Parsed, rangeEndAt: number): v
     // Flags often precede a range, and the shorter words may well be its start.
     if (flag === undefined || (part === 'start' && !/^(true|false)$/i.test(word))) continue
     throw badArguments(
-      `"${word}" after ${flag} would be the ${part} of a key range; write ${flag}=${/^[ty1]/i.test(word)}, or put the range ${part} before the flag`,
+      `"${word}" after ${flag} would be the ${part} of a key range; write ${flag}=${/^([ty1]|on)/i.test(word)}, or put the range ${part} before the flag`,
     )
   }
 }

@@ -102,6 +102,20 @@ void test('a leader on which the compaction fails resyncs', async (t) => {
   await resynced(cluster, node)
 })
 
+void test('a leader on which the compaction fails resyncs when an absent follower returns', async (t) => {
+  const cluster = await start(t)
+  const node = cluster.leader!
+  const [other, absent] = cluster.nodes.filter((each) => each !== node) as [Node, Node]
+  diverge(cluster, node, -1)
+  assert.equal(await cluster.ask(Put, { key: toBytes('other') }), '')
+  await cluster.pass(2000)
+  cluster.end(absent, 'kill')
+  assert.equal(await cluster.ask(Compact, { revision: BigInt(other.parts.store.revision) }, other), '')
+  await logged(cluster, 'failed to compare the data')
+  cluster.start(absent)
+  await resynced(cluster, node)
+})
+
 void test('a follower on which alone the compaction succeeds resyncs', async (t) => {
   const cluster = await start(t)
   const node = cluster.follower

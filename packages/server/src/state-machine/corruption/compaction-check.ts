@@ -103,7 +103,9 @@ export class CompactionCheck {
     if (ahead.length === 0) return
     const { revision } = store
     for (const id of ahead) this.#differing.set(id, store.compactedRevision)
-    this.#mismatch = { revision, memberIds: ahead.length > (responses.length + 1) / 2 ? [memberId] : ahead }
+    // The other peers may just not have responded, so they are no majority for this member.
+    const isOutvoted = ahead.length > (responses.length + 1) / 2
+    this.#mismatch = { revision, memberIds: isOutvoted ? [memberId] : [memberId, ...ahead] }
     metrics.mvcc.hashChecks.compaction.mismatch++
     logger.error('Detected compaction hash mismatch', {
       'leader-id': hexId(memberId),
