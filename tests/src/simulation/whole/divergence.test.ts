@@ -69,6 +69,19 @@ function withholdDatabases({ nodes }: OperatedCluster): () => void {
   return () => void (isWithheld = false)
 }
 
+/** Gives `nodes` the same wrong value, and waits until they have stepped aside. @returns as `withholdDatabases` */
+async function setAside(cluster: OperatedCluster, nodes: readonly Node[]): Promise<() => void> {
+  const release = withholdDatabases(cluster)
+  for (const each of cluster.nodes) write(each, nodes.includes(each) ? 'wrong' : 'right')
+  await compact(cluster)
+  await cluster.until(
+    'they step aside',
+    () => countOf(cluster, 'differs from the majority;') === nodes.length,
+  )
+  await cluster.pass(10_000)
+  return release
+}
+
 async function resynced(cluster: OperatedCluster, node: Node): Promise<void> {
   await cluster.until('a resync', () => countOf(cluster, 'resynced the database') > 0, 120_000)
   await cluster.until('service', () => node.parts.selfHealing.condition.is === 'serving')
@@ -230,15 +243,70 @@ for (const restarts of [false, true])
     assert.deepEqual(cluster.nodes.map(valueAt), ['right', 'right', 'right'])
   })
 
+void test('a diverged leader does not hand over to another diverged member', async (t) => {
+  const cluster = await start(t, 5, '--snapshot-count=20', '--snapshot-catchup-entries=5')
+  const leader = cluster.leader!
+  const others = cluster.nodes.filter((each) => each !== leader)
+  const [diverged, behind] = [others.slice(0, 2), others.slice(2)]
+  const release = await setAside(cluster, diverged)
+  for (const node of behind) cluster.end(node, 'kill')
+  for (let i = 0; i < 80; i++) assert.equal(await cluster.ask(Put, { key: toBytes('other') }), '')
+  await cluster.pass(1000)
+  for (const node of [leader, ...diverged]) cluster.end(node, 'kill')
+  release()
+  for (const node of diverged) cluster.start(node)
+  await cluster.pass(1000)
+  for (const node of behind) cluster.start(node)
+  await cluster.until('a diverged member leads', () => diverged.includes(cluster.leader!))
+  await cluster.pass(3000)
+  cluster.start(leader)
+  await cluster.until('both resyncs', () => countOf(cluster, 'resynced the database') === 2, 120_000)
+})
+
+void test('a member that was down stays on the report when another is named again', async (t) => {
+  const cluster = await OperatedCluster.start({
+    members: 5,
+    hasWireClients: true,
+    flagsAtStart: ({ name }) => (name === 'm5' ? ['--auto-repair=false'] : []),
+  })
+  t.after(() => cluster.close())
+  const [absent, other] = cluster.nodes.slice(3) as [Node, Node]
+  assert.ok(cluster.leader !== absent && cluster.leader !== other)
+  for (const each of cluster.nodes) write(each, each === absent || each === other ? 'wrong' : 'right')
+  await compact(cluster)
+  await logged(cluster, 'Detected compaction hash mismatch')
+  cluster.end(absent, 'kill')
+  await cluster.until(
+    'the next check',
+    () => countOf(cluster, 'Detected compaction hash mismatch') === 2,
+    120_000,
+  )
+  await cluster.pass(10_000)
+  cluster.start(absent)
+  await cluster.until('its resync', () => countOf(cluster, 'resynced the database') === 1, 120_000)
+  assert.equal(valueAt(absent), 'right')
+})
+
+void test('a member resyncs when it is restarted with --auto-repair', async (t) => {
+  let flags = ['--auto-repair=false']
+  const cluster = await OperatedCluster.start({ members: 3, hasWireClients: true, flagsAtStart: () => flags })
+  t.after(() => cluster.close())
+  const node = cluster.follower
+  diverge(cluster, node)
+  await compact(cluster)
+  await logged(cluster, 'Detected compaction hash mismatch')
+  await cluster.pass(10_000)
+  flags = []
+  cluster.end(node, 'kill')
+  cluster.start(node)
+  await resynced(cluster, node)
+})
+
 void test('two diverged members do not outvote the last healthy one', async (t) => {
   const cluster = await start(t, 5)
   const leader = cluster.leader!
   const [first, second, ...removed] = cluster.nodes.filter((each) => each !== leader) as [Node, Node, Node]
-  withholdDatabases(cluster)
-  for (const each of cluster.nodes) write(each, each === first || each === second ? 'wrong' : 'right')
-  await compact(cluster)
-  await cluster.until('both step aside', () => countOf(cluster, 'differs from the majority;') === 2)
-  await cluster.pass(10_000)
+  await setAside(cluster, [first, second])
   for (const { parts } of removed) assert.equal(await cluster.ask(MemberRemove, { ID: parts.memberId }), '')
   for (const node of [first, second]) {
     cluster.end(node, 'kill')
@@ -251,6 +319,7 @@ void test('two diverged members do not outvote the last healthy one', async (t) 
   for (const node of [first, second]) assert.match(await cluster.ask(Range, { key }, node), REJECTION)
   assert.equal(await cluster.ask(Range, { key }, leader), '')
   assert.equal(valueAt(leader), 'right')
+  assert.ok(!leader.parts.corruptionChecks.mismatch!.memberIds.includes(leader.parts.memberId))
 })
 
 void test('a member that restarts before it could compare its data is told again', async (t) => {

@@ -5,9 +5,6 @@
  *     a mismatch of compaction hashes ─┬─► compare ─► a majority differs ─► step aside ─► resync
  *     a disarmed CORRUPT alarm ────────┘
  *
- * The member that has found a mismatch POSTs to `/members/mismatch/REVISION` of each member that it names. It repeats that until
- * the response has a verdict, because a member that restarts forgets both the report and its compaction hashes.
- *
  * @see docs/internals/decisions/0036-divergence.md
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -17,41 +14,32 @@ import { type Member, clearMark, hasMark, setMark } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import { rejectsMethod, sendError } from '../../api/http/responses.ts'
 import type { ServerConfig } from '../../common/config/index.ts'
-import { CLUSTER_HEADER, askPeer } from '../../consensus/membership/ask-peer.ts'
+import { CLUSTER_HEADER } from '../../consensus/membership/ask-peer.ts'
 import type { Cluster } from '../../consensus/membership/cluster.ts'
 import type { LeaderTransfer } from '../../consensus/membership/leader-transfer.ts'
 import type { Proposer } from '../../consensus/raft/proposer.ts'
 import type { RaftLoop } from '../../consensus/raft/raft-loop.ts'
 import type { Alarms } from '../../state-machine/apply/alarms.ts'
-import type { Mismatch } from '../../state-machine/corruption/compaction-check.ts'
-import type { CorruptionChecks } from '../../state-machine/corruption/corruption-checks.ts'
 import { type MajorityParts, findMajority } from '../../state-machine/corruption/majority.ts'
+import { peerStates } from '../peer-view.ts'
+import { MISMATCH_PATH, MismatchReports, type MismatchReportsParts, Verdict } from './mismatch-reports.ts'
 import type { Resync } from './resync.ts'
 
 const { DEACTIVATE } = etcdserverpb.AlarmAction
 const { CORRUPT } = etcdserverpb.AlarmType
 
-const MISMATCH_PATH = '/members/mismatch/'
 const ROUND_MS = 1000
 /** An attempt makes all voters hash their stores, or one send its database. So the pause after each failure doubles, up to this. */
 const PAUSE_ROUNDS_MAX = 60
 
-/**
- * What a member has made of a report, as the status of its response. `same` includes a finished resync. `undecided` is final too:
- * there is no majority, or the member has `--auto-repair=false`.
- */
-const Verdict = { same: 200, pending: 202, undecided: 204 } as const
-type Verdict = (typeof Verdict)[keyof typeof Verdict]
-
 const ADVICE = 'see "Data inconsistency" in docs/operations/recovery.md'
 
-export interface DivergenceParts extends MajorityParts {
+export interface DivergenceParts extends MajorityParts, MismatchReportsParts {
   readonly config: Pick<ServerConfig, 'autoRepair'>
   readonly cluster: Cluster
   readonly backend: Backend
-  readonly loop: MajorityParts['loop'] & Pick<RaftLoop, 'committedIndex' | 'matchOf'>
+  readonly loop: MajorityParts['loop'] & Pick<RaftLoop, 'isLeader' | 'committedIndex' | 'matchOf'>
   readonly alarms: Pick<Alarms, 'corrupt' | 'isCorrupt'>
-  readonly corruptionChecks: Pick<CorruptionChecks, 'mismatch' | 'clearMismatch'>
   readonly leaderTransfer: Pick<LeaderTransfer, 'toOneOf'>
   readonly proposer: Pick<Proposer, 'alarm'>
   readonly resync: Pick<Resync, 'resyncFrom'>
@@ -63,13 +51,11 @@ export class Divergence {
   /** Whether the member must not serve its data. It follows the mark `stateDiverged`, which a snapshot can also bring or remove. */
   isAside: boolean
   readonly #parts: DivergenceParts
-  #announced: Mismatch | undefined
-  /** The members to which `#announced` must be sent in the next round. */
-  #recipients = new Set<bigint>()
   /** The compaction of the last mismatch that named this member, and that of the last one after which it has compared its data. */
   #reportedRevision: number | undefined
   #comparedRevision: number | undefined
-  #verdict: Verdict = Verdict.undecided
+  /** The result of that comparison, once any resync has finished. */
+  #verdict: Verdict = Verdict.pending
   /** The majority that contradicts this member. It is kept so that one of them suffices for the resync. */
   #sourceIds: readonly bigint[] = []
 
@@ -80,8 +66,9 @@ export class Divergence {
 
   async run(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#parts
+    const reports = new MismatchReports(this.#parts, (revision) => this.reportMismatch(revision))
     for (let round = 0, dueRound = 0, pauseRounds = 1; await clock.sleep(ROUND_MS, signal); round++) {
-      this.#announce(signal)
+      reports.send(signal)
       let isSettled = false
       try {
         this.#readMark()
@@ -99,7 +86,7 @@ export class Divergence {
 
   /** Makes the member compare its data, once for each compaction whose hashes differ. */
   reportMismatch(revision: number): Verdict {
-    if (!this.#parts.config.autoRepair) return Verdict.undecided
+    if (!this.#parts.config.autoRepair) return Verdict.pending
     this.#reportedRevision = revision
     return this.isAside || revision !== this.#comparedRevision ? Verdict.pending : this.#verdict
   }
@@ -116,35 +103,6 @@ export class Divergence {
     return true
   }
 
-  #announce(signal: AbortSignal): void {
-    const { cluster, corruptionChecks } = this.#parts
-    const { mismatch } = corruptionChecks
-    if (mismatch === undefined) return
-    if (mismatch !== this.#announced) this.#recipients = new Set(mismatch.memberIds)
-    this.#announced = mismatch
-    const recipients = this.#recipients
-    const report = async (member: Member): Promise<void> => {
-      const status = await this.#sendReport(member, mismatch.revision, signal)
-      if (status === Verdict.same) corruptionChecks.clearMismatch(member.id, mismatch.revision)
-      else if (status !== Verdict.undecided) recipients.add(member.id)
-    }
-    for (const member of cluster.members()) if (recipients.delete(member.id)) void report(member)
-  }
-
-  /** @returns the status of the response, or `pending` without one */
-  async #sendReport(member: Member, revision: number, signal: AbortSignal): Promise<number> {
-    const { memberId, cluster, peerHttp, requestTimeoutMs } = this.#parts
-    if (member.id === memberId) return this.reportMismatch(revision)
-    return askPeer(peerHttp, member, {
-      path: MISMATCH_PATH + revision,
-      method: 'POST',
-      clusterId: cluster.id,
-      timeoutMs: requestTimeoutMs,
-      signal,
-      read: ({ status }) => status,
-    }).catch(() => Verdict.pending)
-  }
-
   get #isMarked(): boolean {
     const { config, backend } = this.#parts
     return config.autoRepair && hasMark(backend, 'stateDiverged')
@@ -154,27 +112,37 @@ export class Divergence {
     const wasAside = this.isAside
     this.isAside = this.#isMarked
     if (!this.isAside) this.#sourceIds = []
-    if (wasAside && !this.isAside) this.#verdict = Verdict.same
     if (this.isAside !== wasAside) this.#parts.onAsideChange()
   }
 
   /** @returns false if the next attempt should be delayed */
   async #attempt(signal: AbortSignal): Promise<boolean> {
-    const { memberId, cluster, backend, alarms } = this.#parts
+    const { cluster, backend, alarms } = this.#parts
     const isReported = this.#reportedRevision !== this.#comparedRevision
     if (!this.isAside && !isReported && !hasMark(backend, 'stateInDoubt')) return true
     const sources = (): Member[] => cluster.members().filter(({ id }) => this.#sourceIds.includes(id))
     try {
       if (sources().length === 0) await this.#compare()
     } finally {
-      // A diverged leader sends no snapshots, so a follower that needs one could never take part in the comparison.
-      if (sources().length > 0) await this.#transferLeadership(sources())
-      else if (this.isAside) await this.#transferLeadership(cluster.othersThan(memberId))
+      if (this.isAside && sources().length === 0) await this.#giveUpLeadership()
     }
     if (sources().length === 0) return !this.isAside
+    await this.#transferLeadership(sources())
     // An alarm leaves the decision to an operator, who disarms it.
     if (alarms.corrupt && !hasMark(backend, 'stateInDoubt')) return true
     return this.#resync(sources(), signal)
+  }
+
+  /** A diverged leader sends no snapshots, so a follower that needs one could never take part in the comparison. */
+  async #giveUpLeadership(): Promise<void> {
+    const { loop, logger } = this.#parts
+    if (!loop.isLeader) return
+    const serving = (await peerStates(this.#parts)).filter(
+      ({ isRunning, isStalled }) => isRunning && !isStalled,
+    )
+    await this.#transferLeadership(serving.map(({ member }) => member)).catch((error: unknown) =>
+      logger.warn('leadership transfer failed', { error: messageOf(error) }),
+    )
   }
 
   /** Passes over the peers that are behind, because they may need a snapshot. */
@@ -190,7 +158,7 @@ export class Divergence {
     const wasDisarmed = hasMark(backend, 'stateInDoubt')
     const majority = await findMajority(this.#parts)
     this.#comparedRevision = revision
-    this.#verdict = majority.is === 'same' ? Verdict.same : Verdict.undecided
+    this.#verdict = majority.is === 'missing' ? Verdict.noMajority : Verdict.same
     if (majority.is === 'different') {
       this.#sourceIds = majority.memberIds
       if (!config.autoRepair) return

@@ -53,11 +53,9 @@ export class CompactionCheck {
     return lasts ? this.#mismatch : undefined
   }
 
-  /** Takes a member off the mismatch at `revision`, because it has the majority's data now. */
-  clearMismatch(id: bigint, revision: number): void {
-    if (this.#mismatch?.revision !== revision) return
-    const memberIds = this.#mismatch.memberIds.filter((each) => each !== id)
-    this.#mismatch = memberIds.length === 0 ? undefined : { revision, memberIds }
+  /** Call it when all members that the mismatch names have the majority's data. */
+  clearMismatch(): void {
+    this.#mismatch = undefined
   }
 
   /** Checks the newest compaction for which every member still has a hash. @returns the ids that an alarm would name */
@@ -105,7 +103,7 @@ export class CompactionCheck {
     for (const id of ahead) this.#differing.set(id, store.compactedRevision)
     // The other peers may just not have responded, so they are no majority for this member.
     const isOutvoted = ahead.length > (responses.length + 1) / 2
-    this.#mismatch = { revision, memberIds: isOutvoted ? [memberId] : [memberId, ...ahead] }
+    this.#note(revision, isOutvoted ? [memberId] : [memberId, ...ahead], [memberId, ...ahead])
     metrics.mvcc.hashChecks.compaction.mismatch++
     logger.error('Detected compaction hash mismatch', {
       'leader-id': hexId(memberId),
@@ -181,7 +179,8 @@ export class CompactionCheck {
     const leader = { 'leader-id': hexId(memberId), 'leader-revision': own.revision }
     const majority = holders.majorityOf(memberCount)
     const others = [...holders].filter(([, ids]) => ids !== majority)
-    this.#mismatch = { revision: own.revision, memberIds: others.flatMap(([, ids]) => ids) }
+    const suspects = others.flatMap(([, ids]) => ids)
+    this.#note(own.revision, suspects, [...suspects, ...(majority ?? [])])
     metrics.mvcc.hashChecks.compaction.mismatch++
     if (majority === undefined)
       logger.error(
@@ -201,6 +200,13 @@ export class CompactionCheck {
         ...(hash === 'notCompacted' ? { reason: 'the compaction failed on these members' } : { hash }),
         advice: ADVICE,
       })
-    return majority === undefined ? [UNKNOWN_MEMBER] : this.#mismatch.memberIds
+    return majority === undefined ? [UNKNOWN_MEMBER] : suspects
+  }
+
+  /** A member of the previous mismatch that could not be compared this time, as after its restart, may still differ. */
+  #note(revision: number, suspects: readonly bigint[], compared: readonly bigint[]): void {
+    const earlier =
+      this.#mismatch?.memberIds.filter((id) => this.#differing.has(id) && !compared.includes(id)) ?? []
+    this.#mismatch = { revision, memberIds: [...suspects, ...earlier] }
   }
 }

@@ -72,8 +72,8 @@ export class CorruptionChecks {
   }
 
   /** @see CompactionCheck.clearMismatch */
-  clearMismatch(id: bigint, revision: number): void {
-    this.#compactions.clearMismatch(id, revision)
+  clearMismatch(): void {
+    this.#compactions.clearMismatch()
   }
 
   /** Compares a restarting member's data with its peers' before it joins. @throws Error if a peer's hash differs */

@@ -208,6 +208,11 @@ async function requestedRevision(
   if (rejectsMethod(request, response, ['GET']) || rejectsOtherCluster(parts, request, response))
     return undefined
   const body = await readBody(request, BODY_BYTES_MAX).catch(() => undefined)
+  // Data that a majority has contradicted must not count towards another majority.
+  if (parts.selfHealing.condition.is === 'diverged') {
+    sendError(response, 503, INCONSISTENT)
+    return undefined
+  }
   const revision = body && revisionOf(body.toString())
   if (revision === undefined)
     sendError(response, 400, body ? 'error unmarshalling request' : 'error reading body')
@@ -243,11 +248,6 @@ async function serveHash(
   const { store, logger } = parts
   const revision = await requestedRevision(parts, request, response)
   if (revision === undefined) return
-  // Data that a majority has contradicted must not count towards another majority.
-  if (parts.selfHealing.condition.is === 'diverged') {
-    sendError(response, 503, INCONSISTENT)
-    return
-  }
   const gone = new AbortController()
   response.once('close', () => gone.abort(CALLER_GONE))
   cancelOnHalfClose(response)
