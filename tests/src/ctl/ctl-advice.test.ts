@@ -54,7 +54,12 @@ async function stage(scope: Scope, program: ServerProgram, size: number, quotaBy
       shell(`etcdctl --endpoints=${cluster.endpoints.join(',')} --command-timeout=60s ${args}`, code),
     /** Writes the application's keys, and fills the rest of the store with `keyOf`. @returns the revision before the delete */
     async fillAndDelete(keys: number, keyOf: (i: number) => string = () => 'churn'): Promise<number> {
-      for (let i = 0; i < keys; i++) await put(`${APP.key.toString()}${i}`)
+      // In one commit, because the pages that etcd frees with each can take a quarter of this quota.
+      const success = Array.from({ length: keys }, (_, i) => {
+        const value = { key: Buffer.from(`${APP.key.toString()}${i}`), value: VALUE }
+        return { request: { case: 'requestPut', value } } as const
+      })
+      await client.kv.txn({ success })
       await assert.rejects(async () => {
         for (let i = 0; ; i++) await put(keyOf(i))
       }, /space exceeded/)
@@ -171,7 +176,7 @@ void suite('advice', { concurrency: 4 }, () => {
       [readdirSync(directory), readFileSync(join(directory, 'notes'), 'utf8')],
       [['notes'], 'mine'],
     )
-    assert.equal((await client.kv.range({ ...APP, revision: 2n })).count, 1)
+    assert.equal((await client.kv.range({ ...APP, revision: 2n })).count, 60)
   })
 
   void test('an undo discards no history for values that it does not write, or for a corrupt file', async (t) => {
