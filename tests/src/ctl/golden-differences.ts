@@ -115,6 +115,9 @@ export const adapted: readonly {
   { case: 'lease-20', step: 1, change: { timeout: 3 } },
 ]
 
+/** Cases that read the revision and the IDs after a restore in their first step. By default, ours bumps the revision. */
+export const keepingHistory: readonly string[] = ['etcdutl-04', 'snapshot-05']
+
 /** The combinations of client and server that are compared with the recording. */
 export type Pair = 'our etcdctl, our etcd' | 'our etcdctl, real etcd' | 'real etcdctl, our etcd'
 
@@ -207,6 +210,10 @@ export const expectedDifferences: readonly {
     pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
     reason:
       'etcdctl drops a surplus argument or an unknown subcommand, and succeeds (docs/reference/differences.md)',
+  },
+  {
+    steps: ['etcd-15-gateway-and-grpc-proxy step 2'],
+    reason: 'etcd prints the help for an unknown subcommand, and succeeds (docs/reference/differences.md)',
   },
   {
     steps: ['txn-10-quotes-and-escapes step 2'],

@@ -18,7 +18,7 @@ import {
   skipWithout,
 } from '@etcd-ts/testkit'
 import { withoutAdditions } from './golden-additions.ts'
-import { type Pair, adapted, expectedDifferences, recordedIn } from './golden-differences.ts'
+import { type Pair, adapted, expectedDifferences, keepingHistory, recordedIn } from './golden-differences.ts'
 import { type Repetition, chosenFamilies, repetitionsOf } from './golden-plan.ts'
 import { type Case, type Step, afterUsers, signedIn } from './golden-users.ts'
 
@@ -136,6 +136,10 @@ function adapt(pair: Pair, { id, setup = [], steps, ...rest }: Case): string {
     ...step,
     ...adapted.find(({ case: name, step: number }) => id.startsWith(`${name}-`) && i === number)?.change,
   }))
+  const [first] = changed
+  const isOurRestore = first?.cmd?.[0] === 'etcdutl' || pairs[pair].etcdctl === ours.etcdctl
+  if (isOurRestore && keepingHistory.some((name) => id.startsWith(`${name}-`)))
+    first!.cmd = [...first!.cmd!, '--bump-revision=0']
   const timed = {
     setup: setup.map(patient),
     steps: changed.map((step) => withCtlOf(pair, patient(withReadyLine(step)))),
