@@ -418,8 +418,10 @@ export class KvModel {
     let keptCount = 0
     for (const [key, versions] of this.#versions) {
       const newest = versions.findLast((version) => version.main <= revision)
+      // etcd keeps nothing of a key that the revision has deleted, even if it has also written the key again.
+      const isDeleted = versions.some(({ main, kv }) => main === revision && kv === undefined)
       for (const version of versions) {
-        const kept = version === newest && version.kv !== undefined
+        const kept = version === newest && version.kv !== undefined && !isDeleted
         if (kept) keptCount += 1
         entries.push({ version, key, kept })
       }
