@@ -7,12 +7,12 @@ import { RecoveryClaimRun } from './recovery-claim-run.ts'
 
 const tried = seeds({ ci: 300, local: 100 })
 
-void test(`no recovery vouches for a state that lacks an acknowledged write, in ${tried.length} runs`, async () => {
+void test(`no recovery vouches for a state that lacks an acknowledged write, for ${tried.length} seeds`, async () => {
   for (const seed of tried)
     await underSeed(seed, async () => assert.equal(new RecoveryClaimRun(seed).run(), undefined))
 })
 
-void test('nor does one whose databases have a lagging consistent index, as in etcd 3.4', async () => {
+void test('nor does one whose databases have a lagging consistent index, as in etcd 3.4, for each seed', async () => {
   const view = (survey: Survey): Survey => {
     const applied = { index: survey.log!.history.start.index, term: 0 }
     return { ...survey, database: { ...survey.database!, applied } }
