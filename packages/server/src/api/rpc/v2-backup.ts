@@ -17,7 +17,7 @@ import { callerGone, onBehalfOf, statusOf } from './respond.ts'
 /** Far below the message limit of any gRPC client. */
 const BLOB_BYTES = 64 * 1024
 const NEEDS_V2_ROOT =
-  'etcdserver: permission denied: a backup includes the v2 keys, which v2 authentication protects; pass the name and password of a v2 user with the role root (--user of the etcdctl of etcd-ts 2, through no proxy of another release), or enable v3 authentication'
+  'etcdserver: permission denied: a backup includes the v2 keys, which v2 authentication protects; pass the name and password of a v2 user with the role root (--user of the etcdctl of etcd-ts 2; a proxy of etcd or etcd-ts 1 drops them), or enable v3 authentication'
 
 /** The users of the v2 API. */
 export interface V2Users {
